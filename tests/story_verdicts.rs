@@ -176,11 +176,25 @@ fn a_poll_in_a_story_commits_nothing() {
         *'"poll"'*) body='"type":"poll_ok","msgs":{"0":[[0,11]]}' ;;
         *) body='"type":"list_committed_offsets_ok","offsets":{"0":0}' ;;"#;
     let story = story.replace("nodes 2", "nodes 1");
-    let traced = trace("invents", &story, Some(invents));
-    let results = std::fs::read_to_string(traced.dir.join("target/runs/trace/results.json"));
-    results
-        .unwrap()
-        .assert_contains("no client had committed one");
+    let warning = "warning: n0 listed offset 0 of key 0 as committed, but no client had committed";
+    trace("invents", &story, Some(invents)).assert(0, warning);
+}
+
+#[test]
+fn an_impossible_reply_is_a_warning_unless_it_fails_the_story() {
+    let first_read_is_wrong = r#"*'"add"'*) body='"type":"add_ok"' ;;
+        *) body="\"type\":\"read_ok\",\"value\":${sum-1001}"; sum=1 ;;"#;
+    for settings in ["expect all", ""] {
+        let story = format!("nodes 1\n{settings}\n0 add n0 1\n300 read n0\n600 end");
+        let traced = trace("impossible", &story, Some(first_read_is_wrong));
+        traced.assert(0, "warning: ");
+        traced
+            .output
+            .split_once("warning: ")
+            .unwrap()
+            .1
+            .assert_contains("1001");
+    }
 }
 
 #[test]

@@ -24,6 +24,7 @@ mod store;
 mod system;
 mod usage;
 mod vacuous;
+mod verdicts;
 mod workloads;
 
 #[path = "../support/processes.rs"]

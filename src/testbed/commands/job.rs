@@ -353,7 +353,7 @@ pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<Explai
     // Write the final status even if the run ended with an error. If the write fails too, return
     // the run's error, which matters more.
     let status = match &result {
-        Ok(result) => result.outcome().into(),
+        Ok(result) => Status::of(result),
         Err(failure) => status_after_failure(failure),
     };
     let recorded = entry.write(dir, status);

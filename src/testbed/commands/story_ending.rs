@@ -1,14 +1,11 @@
-//! A story's warnings and verdict.
+//! Words a story's warnings and its verdict.
 
 use hubcast::workload::Name;
 
-use crate::explain::causes::ending::{Findings, check_ending};
-use crate::recording::reader::Recorded;
-use crate::run::result::{Outcome, Ranking};
+use crate::explain::ExplainedRun;
+use crate::run::result::{Outcome, RunResult};
 use crate::sim::nodes::stalls::suspended_time;
-use crate::sim::story::Story;
 use crate::support::terminal::{Style, fill, paint};
-use crate::support::words::join;
 
 /// What there is to say at the end of a story.
 pub struct Ending {
@@ -18,46 +15,39 @@ pub struct Ending {
 }
 
 impl Ending {
-    /// Checks the recorded `run` of `story`, a script of requests and faults. `checked` holds the
-    /// problems and warnings that the workload's checker has already found.
-    ///
-    /// Only a story with `expect all`, which demands that every running node ends up with all
-    /// values, gets a verdict. Any other story gets warnings at most. A *stall* is a period in
-    /// which a node or the testbed got no CPU. If stalls can explain all problems, the verdict is
-    /// inconclusive.
-    pub fn check(story: &Story, run: &Recorded<'_>, checked: Findings) -> Ending {
-        let stall = describe_stall(run);
-        if !story.expects_all {
-            let mut warnings = checked.warnings;
-            if let Some(stall) = stall {
-                warnings.push(format!("{stall}, which delayed the story"));
-            }
-            return Ending {
-                warnings,
-                verdict: None,
-            };
+    pub fn of(result: &ExplainedRun) -> Ending {
+        let mut warnings = result.verdict.warnings.clone();
+        warnings.extend(
+            result
+                .tolerated_wrong_replies()
+                .iter()
+                .map(|it| it.summary()),
+        );
+        warnings.extend(result.describe_race());
+
+        if !result.has_verdict() {
+            warnings.extend(result.counts.flood.as_ref().map(ToString::to_string));
+            let stall = describe_stall(result);
+            warnings.extend(stall.map(|stall| format!("{stall}, which delayed the story")));
+            let verdict = None;
+            return Ending { warnings, verdict };
         }
 
-        let (ranking, warnings) = check_ending(story, run, checked);
-        let outcome = ranking.outcome();
+        let problems = result.problem_texts();
+        warnings.extend(result.describe_flood());
+        warnings.retain(|warning| !problems.contains(warning));
+
+        let (outcome, problems) = (result.outcome(), problems.join("; "));
         let reason = match outcome {
-            Outcome::Pass => describe_success(story),
+            Outcome::Pass => describe_success(result.options.workload),
             Outcome::Inconclusive => {
-                let stall = stall.unwrap_or("the machine stalled".into());
-                let problems = describe_problems(&ranking);
+                let stall = describe_stall(result).unwrap_or("the machine stalled".into());
                 format!("{problems}, but {stall}, which may be the reason. Run the story again.")
             }
-            Outcome::Fail => describe_problems(&ranking),
+            Outcome::Fail => problems,
         };
-        Ending {
-            warnings,
-            verdict: Some((outcome, reason)),
-        }
-    }
-
-    /// `None` unless the story has `expect all`.
-    pub fn outcome(&self) -> Option<Outcome> {
-        self.verdict.as_ref().map(|(outcome, _)| *outcome)
+        let verdict = Some((outcome, reason));
+        Ending { warnings, verdict }
     }
 
     /// The warnings and the verdict, for the terminal.
@@ -74,29 +64,35 @@ impl Ending {
         text
     }
 
-    /// The warnings, for the report.
-    pub fn note(&self) -> String {
+    /// The same for the report.
+    pub fn notes(&self) -> Notes {
         let sentence = |text: &String| format!("Warning: {}. ", text.trim_end_matches('.'));
-        self.warnings.iter().map(sentence).collect()
+        Notes {
+            trouble: self.warnings.iter().map(sentence).collect(),
+            verdict: self.verdict.clone(),
+        }
     }
 }
 
+/// What a story's report shows when it opens.
+#[derive(Default)]
+pub struct Notes {
+    /// The warnings, or why the story ended early.
+    pub trouble: String,
+    /// As in an [`Ending`].
+    pub verdict: Option<(Outcome, String)>,
+}
+
 /// Says for how long the testbed itself stood still during the run, if it did.
-fn describe_stall(run: &Recorded<'_>) -> Option<String> {
-    let suspended = suspended_time(&run.stalls);
+fn describe_stall(result: &RunResult) -> Option<String> {
+    let suspended = suspended_time(&result.counts.stalls);
     let seconds = suspended.as_secs_f64();
     (!suspended.is_zero())
         .then(|| format!("the testbed was suspended or starved of CPU for {seconds:.1} s"))
 }
 
-/// A story's findings as one sentence, the leading one first.
-pub fn describe_problems(ranking: &Ranking) -> String {
-    let texts = ranking.findings.iter().map(|it| &it.finding.text);
-    join(texts, "; ")
-}
-
-fn describe_success(story: &Story) -> String {
-    let items = match story.workload {
+fn describe_success(workload: Name) -> String {
+    let items = match workload {
         Name::Broadcast => "have all values",
         Name::Kafka => "have all messages",
         _ => "return the sum of all increments",

@@ -16,16 +16,16 @@ use hubcast::workload::Name;
 
 use super::play::{Source, saved_page};
 use super::stories::{check_program, default_story, read_story, story_options};
-use super::story_ending::Ending;
+use super::story_ending::{Ending, Notes};
 use super::{job, open_run_dir, print};
+use crate::explain::ExplainedRun;
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::causes::ending::Findings;
 use crate::explain::transcript::{self, Transcript, picture, star};
 use crate::recording::reader::Files;
 use crate::report::store::RunDir;
 use crate::report::store::entry::{Entry, Status};
 use crate::report::summary::Layout;
-use crate::run::result::Outcome;
+use crate::run::result::Ranking;
 use crate::sim::nodes::program::Program;
 use crate::sim::story::{Action, Story};
 use crate::support::args::{Arg, Spec, caller};
@@ -116,8 +116,7 @@ impl Trace {
 struct Played {
     /// What to print about it.
     text: String,
-    /// `None` if the story has no expectations.
-    outcome: Option<Outcome>,
+    result: ExplainedRun,
 }
 
 /// Traces an item or runs a story, and prints the result. Returns whether the story's expectations
@@ -145,11 +144,11 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
     // Write the status for the list of past runs, even if the run ended with an error. If the write
     // fails too, return the run's error, which matters more.
     let status = match &played {
-        Ok(played) => played.outcome.map_or(Status::Finished, Status::from),
+        Ok(played) => Status::of(&played.result),
         Err(failure) => job::status_after_failure(failure),
     };
     let recorded = dir.set_status(None, status);
-    let Played { text, outcome } = played?;
+    let Played { text, result } = played?;
     recorded?;
 
     let report = dir.path.join("report.html");
@@ -160,7 +159,7 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
     if trace.words.is_empty() {
         suggest_failed_run();
     }
-    Ok(has_passed(outcome))
+    Ok(result.exits_successfully())
 }
 
 /// If the latest run failed, prints the command that traces it.
@@ -176,27 +175,28 @@ fn suggest_failed_run() {
     ));
 }
 
-/// Whether a story met its expectations. One without any has no outcome.
-fn has_passed(outcome: Option<Outcome>) -> bool {
-    outcome.is_none_or(|outcome| outcome == Outcome::Pass)
-}
-
 /// Runs a story against hubcast and writes its report. The text is the transcript, followed by the
 /// verdict.
 fn transcribe(story: &Story, source: Source<'_>, dir: &RunDir) -> Result<Played, Failure> {
     let entry = Entry::new(&source.trace_command(None), None);
-    let transcript = transcript::run_story(story, &dir.path)?;
+    let (transcript, result) = transcript::run_story(story, &dir.path)?;
     entry.write(&dir.path, Status::Running)?;
 
     write_picture(story, &transcript, dir)?;
-    let files = Files::read(&dir.path).map_err(Failure::new)?;
-    let ending = Ending::check(story, &files.parse(), transcript.findings);
-    let note = ending.note();
-    write_report(story, None, source, &note, dir, &transcript.sentences)?;
+    let result = ExplainedRun::new(result, &dir.path);
+    let ending = Ending::of(&result);
+    write_report(
+        story,
+        None,
+        source,
+        &ending.notes(),
+        dir,
+        &transcript.sentences,
+    )?;
 
     Ok(Played {
         text: transcript.text + &ending.text(),
-        outcome: ending.outcome(),
+        result,
     })
 }
 
@@ -220,13 +220,7 @@ fn run_with_program(
 
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let run = files.parse();
-
-    // Start with the checker's problems and warnings, and add warnings about a data race in a node
-    // and about a flood of messages.
-    let mut findings = Findings::of(&result);
-    findings.warnings.extend(result.describe_race());
-    findings.warnings.extend(result.describe_flood());
-    let ending = Ending::check(story, &run, findings);
+    let ending = Ending::of(&result);
 
     // There is a transcript only if the program uses the protocol of the example node `star.rs`.
     let transcript = program.and_then(|program| star::narrate(story, program, &run));
@@ -234,7 +228,7 @@ fn run_with_program(
         Some(transcript) => &transcript.sentences,
         None => &[],
     };
-    write_report(story, program, source, &ending.note(), dir, sentences)?;
+    write_report(story, program, source, &ending.notes(), dir, sentences)?;
     if let Some(transcript) = &transcript {
         write_picture(story, transcript, dir)?;
     }
@@ -244,13 +238,13 @@ fn run_with_program(
         result: &result,
         run: &run,
         transcript: transcript.as_ref(),
-        has_failed: !has_passed(ending.outcome()),
+        has_failed: !result.exits_successfully(),
         dir: &dir.path,
         layout: Layout::for_stdout(&options),
     };
     Ok(Played {
         text: account.text() + &ending.text(),
-        outcome: ending.outcome(),
+        result,
     })
 }
 
@@ -272,7 +266,14 @@ fn report_abort(
     }
 
     let sentences = transcript.unwrap_or_default().sentences;
-    write_report(story, program, source, &failure.text, dir, &sentences)
+    let notes = Notes {
+        trouble: failure.text.clone(),
+        verdict: Some((
+            Ranking::of_abort(failure).outcome(),
+            "a node aborted the story".into(),
+        )),
+    };
+    write_report(story, program, source, &notes, dir, &sentences)
 }
 
 /// Prints the text of every `say` step.
@@ -294,12 +295,12 @@ fn write_report(
     story: &Story,
     program: Option<&Program>,
     source: Source<'_>,
-    note: &str,
+    notes: &Notes,
     dir: &RunDir,
     sentences: &[Sentence],
 ) -> Result<(), Failure> {
     let files = Files::read(&dir.path).map_err(Failure::new)?;
-    let html = saved_page(story, program, source, note, &files, sentences);
+    let html = saved_page(story, program, source, notes, &files, sentences);
     let html = dir.add_links(None, html);
     fs::write(dir.path.join("report.html"), html).map_err(Failure::cannot_write)
 }

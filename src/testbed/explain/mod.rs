@@ -19,7 +19,7 @@ use std::sync::OnceLock;
 
 use crate::recording::reader::{Files, Recorded};
 use crate::run::options::Job;
-use crate::run::result::{Check, Metric, Outcome, RunResult, Validity, compared};
+use crate::run::result::{Check, Finding, Metric, Outcome, RunResult, Validity, compared};
 use crate::support::{args::caller, screen};
 use crate::workloads::{FindingKind, Role, Rule, entry};
 use causes::retransmissions::count_caused_by_stalls;
@@ -59,6 +59,29 @@ pub fn trace_command(dir: &Path) -> String {
     caller::adapt_text("./run.sh trace ") + &caller::quote_path(&path)
 }
 
+/// Checks the expectations of the story that a run has played, if any, in its recording in `dir`.
+fn check_story(result: &mut RunResult, dir: &Path) {
+    let Some(story) = result
+        .options
+        .rules
+        .story
+        .clone()
+        .filter(|it| it.expects_all)
+    else {
+        return;
+    };
+
+    match Files::read(dir) {
+        Ok(files) => causes::ending::check_expectations(&story, &files.parse(), result),
+        Err(error) => {
+            result.validity = Validity::NotValid;
+            result
+                .problems
+                .push(Finding::new(FindingKind::Unchecked, error));
+        }
+    }
+}
+
 impl From<RunResult> for ExplainedRun {
     /// Wraps a result that has no recording to analyse.
     fn from(result: RunResult) -> ExplainedRun {
@@ -86,7 +109,11 @@ impl Deref for ExplainedRun {
 impl ExplainedRun {
     /// Analyses the recording in `dir` to find the causes of problems and, for a user's node, the
     /// message breakdown. Adds a note instead if the recording is too large.
-    pub fn new(result: RunResult, dir: &Path) -> ExplainedRun {
+    ///
+    /// A story's expectations are checked here too, so the result is final from now on.
+    pub fn new(mut result: RunResult, dir: &Path) -> ExplainedRun {
+        check_story(&mut result, dir);
+
         let mut this = ExplainedRun::from(result);
         this.log_dir = Some(dir.into());
 

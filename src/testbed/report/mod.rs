@@ -10,3 +10,6 @@ pub mod summary;
 
 /// Stands in for the verdict of a run that was stopped by a signal.
 pub const INTERRUPTED: &str = "INTERRUPTED";
+
+/// The label of a run that has ended, but gets no verdict.
+pub const FINISHED: &str = "FINISHED";

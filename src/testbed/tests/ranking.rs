@@ -13,7 +13,7 @@ use crate::commands::story_ending::Ending;
 use crate::commands::torture::plays::{self, Symptom};
 use crate::explain::ExplainedRun;
 use crate::explain::causes::tests::sample::Sample;
-use crate::explain::causes::{self, ending::Findings};
+use crate::explain::causes::{self, ending};
 use crate::recording::flood::{Flood, Pattern};
 use crate::recording::reader::Recorded;
 use crate::recording::writer::Recording;
@@ -156,7 +156,7 @@ impl Case {
             );
         } else {
             assert!(
-                output.contains("machine"),
+                output.contains("machine") || output.contains("starved of CPU"),
                 "the machine should be named in {context}"
             );
         }
@@ -246,10 +246,11 @@ fn check_pages(case: Case, store: &Path, dir: &Path) {
 /// Checks `trace` and `torture --bin`. A story has no limits.
 fn check_stories(case: Case) {
     let story = &for_workload(Name::Broadcast)[0];
-    let result = case.run(&parse_run("workload broadcast --node-count 3 --bin ./node"));
+    let mut result = case.run(&parse_run("workload broadcast --node-count 3 --bin ./node"));
 
     let files = causes::tests::files(RECORDING);
-    let ending = Ending::check(&story.parsed, &files.parse(), Findings::of(&result));
+    ending::check_expectations(&story.parsed, &files.parse(), &mut result.result);
+    let ending = Ending::of(&result);
     case.check("trace", &ending.text());
 
     let finding = plays::check(story, &result, &files).unwrap();

@@ -33,8 +33,8 @@ fn recording_size_grows_linearly_with_story_length() {
             .map(|value| format!("{} broadcast n{} {value}\n", value * 100, value % 5))
             .collect();
         in_scratch_dir(|dir| {
-            let transcript = run_story(&steps.parse().unwrap(), dir).unwrap();
-            assert_eq!(transcript.findings.problems, []);
+            let (transcript, result) = run_story(&steps.parse().unwrap(), dir).unwrap();
+            assert_eq!(result.findings(), []);
             fs::metadata(dir.join("messages.jsonl")).unwrap().len()
         })
     };
@@ -66,7 +66,7 @@ fn the_default_story_shows_batches_gaps_probes_and_restarts() {
 
 fn narrate(story: &str) -> Vec<Sentence> {
     let story = story.parse().unwrap();
-    in_scratch_dir(|dir| run_story(&story, dir))
+    in_scratch_dir(|dir| run_story(&story, dir).map(|(transcript, _)| transcript))
         .unwrap()
         .sentences
 }

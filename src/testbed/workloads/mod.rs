@@ -52,7 +52,7 @@ pub use finding_kind::FindingKind;
 pub use keys::KeyDistribution;
 pub use load::{Fields, Load, LocalEnd, Operation, Recovery, count, elements};
 pub use moments::{Boundary, Mark, Peak};
-pub use problems::{CheckId, ProblemId, Problems, Rule};
+pub use problems::{CheckId, Group as ProblemGroup, ProblemId, Problems, Rule};
 pub use profile::{Kind, Profile, Repetition, Role};
 use transactions::Consistency;
 pub use verdict::{PossibleSums, StableItem, Verdict, quantile};

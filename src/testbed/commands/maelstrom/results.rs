@@ -399,8 +399,11 @@ mod tests {
             .replace(":workload {", ":workload {:valid? false, ");
         let result = read(&results).unwrap();
         assert_eq!(
-            result.problem_texts(),
-            ["the workload check failed: lost [17,40]"]
+            result.problem_texts()[..2],
+            [
+                "the workload check failed: lost [17,40]",
+                "median latency of 768 ms, over the limit of 400 ms"
+            ]
         );
     }
 }

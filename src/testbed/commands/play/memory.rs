@@ -21,7 +21,7 @@ use crate::support::failure::Failure;
 pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sentence>), String> {
     let dir = Scratch::new().map_err(|error| Failure::cannot_write(error).text)?;
     if program.is_none() && transcript::can_describe(story) {
-        let transcript =
+        let (transcript, _) =
             transcript::run_story(story, dir.path()).map_err(|failure| failure.text)?;
         return Ok((Files::read(dir.path())?, transcript.sentences));
     }

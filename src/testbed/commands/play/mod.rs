@@ -256,7 +256,14 @@ impl Site {
             Some(live) => (live.read()?, Vec::new()),
             None => memory::run(&parsed, program)?,
         };
-        let page = saved_page(&parsed, program, Source::Playground, "", &files, &sentences);
+        let page = saved_page(
+            &parsed,
+            program,
+            Source::Playground,
+            &Default::default(),
+            &files,
+            &sentences,
+        );
         Ok(format!(r#""page":{}"#, Json::String(page.into())))
     }
 

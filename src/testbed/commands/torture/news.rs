@@ -1,7 +1,4 @@
 //! Decides which failure to show the user while stories are still playing.
-//!
-//! A *story* is a script of requests and faults, and a *play* is one run of it. A play's *finding*
-//! says what went wrong, and its *symptom* classifies that. The most serious symptom sorts first.
 
 use super::plays::{Ended, Finding};
 use crate::torture::stories::BuiltIn;
@@ -41,11 +38,11 @@ pub fn find_news<'a>(stories: &[BuiltIn], ended: &'a Ended) -> Option<News<'a>> 
         return None;
     }
 
-    // Of that story's seeds, take the one with the most serious symptom.
+    // Of that story's seeds, take the one with the most serious failure.
     let (index, finding) = failures
         .into_iter()
         .filter(|(index, _)| is_same_story(*index))
-        .min_by_key(|(_, finding)| finding.symptom)?;
+        .min_by_key(|(_, finding)| finding.order())?;
     Some(News {
         index,
         finding,

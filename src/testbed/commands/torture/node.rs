@@ -4,12 +4,12 @@
 //! a further play of one that failed. Some stories are played with several random seeds.
 //!
 //! A play's *finding* says what went wrong, and its *symptom* classifies that: a wrong reply, a
-//! crash, timeouts and so on. The most serious symptom sorts first.
+//! crash, timeouts and so on.
 //!
 //! Each part of the report has a [`Rank`], which decides whether the part is shown: always, only if
 //! it fits on the screen, or only with `--verbose`.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
@@ -20,7 +20,7 @@ use super::report::Report;
 use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
 use crate::commands::{handle_signals, job, stories::story_options};
 use crate::report::store;
-use crate::run::result::Ranking;
+use crate::run::result::{Outcome, Ranking};
 use crate::sim::nodes::file_limit;
 use crate::sim::nodes::program::Program;
 use crate::support::args::caller::{self, quote_path};
@@ -108,14 +108,15 @@ fn torture_and_report(
             Ok(true)
         }
         Ok(Some((verdict, Problem { story, finding }))) => {
+            let outcome = verdict.outcome();
             report.add_story(story, &finding)?;
-            report.finish(describe_verdict(verdict, story, &finding));
-            Ok(verdict.is_pass())
+            report.finish(outcome, describe_verdict(verdict, story, &finding));
+            Ok(outcome == Outcome::Pass)
         }
         // A node failed during setup. A failure later in a story would have been a finding.
         Err(failure) if failure.node.is_some() => {
             report.add_evidence(None, &Finding::abort(&failure).evidence);
-            report.finish(describe_failed_setup(&failure));
+            report.finish(Outcome::Fail, describe_failed_setup(&failure));
             Ok(false)
         }
         Err(failure) => Err(failure),
@@ -150,8 +151,9 @@ fn torture<'a>(
     let failures = summarize_round(stories, findings, report);
     if !failures.is_empty() {
         // The replays take a while, so say this now.
-        let names = list(failures.iter().map(|failure| failure.story.name));
-        report.print(&format!("Replaying what failed: {names}\n"));
+        let mut names = Vec::from_iter(failures.iter().map(|failure| failure.story.name));
+        names.dedup();
+        report.print(&format!("Replaying what failed: {}\n", list(names)));
     }
 
     let mut results = Vec::new();
@@ -162,11 +164,13 @@ fn torture<'a>(
             break;
         }
     }
-    Ok(results.into_iter().min_by_key(|(verdict, _)| *verdict))
+    Ok(results
+        .into_iter()
+        .min_by_key(|(verdict, _)| Reverse(verdict.outcome())))
 }
 
-/// Adds each story's result and the warnings to `report`. Returns the stories that failed, each
-/// with the seed that had the most serious symptom.
+/// Adds each story's result and the warnings to `report`. Returns the failures to replay: for each
+/// story, one seed with each symptom, so that a slow seed cannot hide another seed's bug.
 ///
 /// `findings` has one entry for each of `stories`, which is `None` if there is nothing to report.
 fn summarize_round<'a>(
@@ -175,52 +179,34 @@ fn summarize_round<'a>(
     report: &mut Report<'_>,
 ) -> Vec<Problem<'a>> {
     let mut findings = findings.into_iter();
-    let mut failures = Vec::new();
-    let mut warnings = Vec::new();
+    let mut failures: Vec<Problem<'_>> = Vec::new();
 
     report.parts.push(Rank::Verbose.of("\n"));
     for seeds in group_seeds(stories) {
-        let mut problems = Vec::new();
-        for story in seeds {
-            let finding = findings.next().flatten();
-            problems.extend(finding.map(|finding| Problem { story, finding }));
+        let mut failed = Vec::new();
+        for (story, finding) in seeds.iter().zip(&mut findings) {
+            let Some(finding) = finding else { continue };
+            report.add_warnings(story, &finding);
+            if finding.symptom != Symptom::Warning {
+                failed.push(Problem { story, finding });
+            }
         }
-        let (warned, failed): (Vec<_>, Vec<_>) = problems
-            .into_iter()
-            .partition(|problem| problem.finding.symptom == Symptom::Warning);
         report
             .parts
             .push(Rank::Verbose.of(format_row(seeds, &failed)));
 
-        // Keep at most one warning and one failure for each story, however many seeds it has.
-        let first_warning = warned.into_iter().next();
-        let most_serious = failed
-            .into_iter()
-            .min_by_key(|problem| problem.finding.symptom);
-        warnings.extend(first_warning);
-        failures.extend(most_serious);
-    }
-
-    add_warnings(warnings, report);
-    failures
-}
-
-/// Adds the warnings to `report`. A race or an exception shows up in story after story, so each is
-/// reported only once.
-fn add_warnings(warnings: Vec<Problem<'_>>, report: &mut Report<'_>) {
-    let mut reported_bugs = BTreeSet::new();
-    for Problem { story, finding } in warnings {
-        if let Some(bug) = finding.signature {
-            let is_new = reported_bugs.insert(bug);
-            if !is_new {
-                continue;
+        failed.sort_by_key(|problem| problem.finding.order());
+        for problem in failed {
+            let is_alike = |other: &Problem<'_>| {
+                other.story.name == problem.story.name
+                    && other.finding.symptom == problem.finding.symptom
+            };
+            if !failures.iter().any(is_alike) {
+                failures.push(problem);
             }
         }
-
-        let text = format!("in '{}', {}", story.name, finding.summary);
-        let warning = labeled(Style::Warning, "warning", &text);
-        report.parts.push(Rank::Detail.of(warning));
     }
+    failures
 }
 
 /// A story's row in the `--verbose` table, given those of its `seeds` that `failed`. For example:
@@ -260,6 +246,9 @@ fn replay_failure(
 
     let replays = player.replay(&easier_story, count)?;
     let tally = Tally::of(&list_symptoms(&replays));
+    for replay in &replays {
+        report.add_warnings(story, replay);
+    }
 
     // If the first play was only held up by a busy machine, a replay that failed is better
     // evidence.
@@ -312,4 +301,30 @@ fn claim_dir(workload: Name) -> Result<(PathBuf, File), Failure> {
         claimed = claimed.or_else(|_| claim(&format!("{}-{number}", workload.name())));
     }
     claimed
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_symptom_of_a_story_is_replayed_and_slowness_last() {
+        let stories = stories::for_workload(Name::GCounter);
+        let with = |symptom| {
+            let finding = Finding::abort(&Failure::died(0));
+            Some(Finding { symptom, ..finding })
+        };
+        let replayed = |symptoms: [Symptom; 3]| {
+            let mut report = Report::new(&stories, Path::new(""), "node", false);
+            let failures = summarize_round(&stories[..3], symptoms.map(with).into(), &mut report);
+            Vec::from_iter(failures.iter().map(|problem| problem.finding.symptom))
+        };
+
+        use Symptom::{Abort, Delayed, Incomplete, Other, Timeouts};
+        assert_eq!(replayed([Timeouts, Other, Timeouts]), [Other, Timeouts]);
+        assert_eq!(
+            replayed([Delayed, Incomplete, Abort]),
+            [Abort, Incomplete, Delayed]
+        );
+    }
 }

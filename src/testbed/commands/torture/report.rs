@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 
 use super::news::find_news;
 use super::plays::{Ended, Finding};
-use super::verdict::{Tally, Verdict, describe_verdict};
+use super::verdict::{Tally, Verdict, describe_verdict, labeled};
 use crate::commands::print;
 use crate::recording::writer::cannot_write;
+use crate::run::result::Outcome;
 use crate::support::args::caller::{self, quote_path};
 use crate::support::failure::Failure;
 use crate::support::screen::{self, Part, Rank};
-use crate::support::terminal::{self, fill};
+use crate::support::terminal::{self, Style, fill};
 use crate::torture::stories::BuiltIn;
 
 /// How much the user has been told about a failure.
@@ -35,6 +36,8 @@ pub struct Report<'a> {
     told: Told,
     /// How many printed lines must stay on the screen.
     used: usize,
+    /// The warnings so far, each with its key.
+    warnings: Vec<(String, String)>,
     /// What is printed along with the verdict.
     pub parts: Vec<Part>,
 }
@@ -49,6 +52,7 @@ impl<'a> Report<'a> {
             is_verbose,
             told: Told::Nothing,
             used: 0,
+            warnings: Vec::new(),
             parts: Vec::new(),
         }
     }
@@ -153,14 +157,33 @@ impl<'a> Report<'a> {
         self.parts.extend_from_slice(evidence);
     }
 
-    /// Prints all parts, and a verdict that no story failed. No evidence competes for the screen.
-    pub fn finish_in_full(self, verdict: &str) {
-        print(&(screen::join_all(&self.parts) + verdict));
+    /// Adds a play's warnings. A bug shows up in story after story, so each is reported only once.
+    pub fn add_warnings(&mut self, story: &BuiltIn, finding: &Finding) {
+        for warning in &finding.warnings {
+            if self.warnings.iter().all(|(key, _)| *key != warning.key) {
+                let text = format!("in '{}', {}", story.name, warning.text);
+                let text = labeled(Style::Warning, "warning", &text);
+                self.warnings.push((warning.key.clone(), text));
+            }
+        }
     }
 
-    /// Prints the parts that fit, and the verdict.
-    pub fn finish(mut self, verdict: String) {
+    /// Prints all parts, and a verdict that no story failed. No evidence competes for the screen.
+    pub fn finish_in_full(self, verdict: &str) {
+        let warnings: String = self.warnings.into_iter().map(|(_, text)| text).collect();
+        print(&(screen::join_all(&self.parts) + &warnings + verdict));
+    }
+
+    /// Prints the parts that fit, and the verdict. If that lets the node pass, no warning is cut.
+    pub fn finish(mut self, outcome: Outcome, verdict: String) {
+        let rank = match outcome {
+            Outcome::Pass => Rank::Verdict,
+            _ => Rank::Detail,
+        };
+        self.parts
+            .extend(self.warnings.iter().map(|(_, text)| rank.of(text)));
         self.parts.push(Rank::Verdict.of(verdict));
+
         if self.is_verbose {
             print(&screen::join_all(&self.parts));
         } else {

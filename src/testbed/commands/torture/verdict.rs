@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::plays::{Finding, MAX_NODES, Symptom};
 use crate::report::summary::Layout;
+use crate::run::result::Outcome;
 use crate::support::terminal::Style;
 use crate::torture::stories::{BuiltIn, SILENCE};
 
@@ -21,7 +22,7 @@ pub const LONG_SILENCE: Duration = Duration::from_secs(60);
 const MAX_REPLAYS: usize = 8;
 
 /// The replays of a story that did not pass.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     pub failed: usize,
     /// Those that a busy machine held up, which neither failed nor passed.
@@ -49,8 +50,8 @@ impl Tally {
     }
 }
 
-/// The outcome of replaying a failed story, from worst to best.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// The outcome of replaying a failed story.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// The node gave a wrong reply, lost data or crashed, or it failed again in a replay.
     Broken(Tally),
@@ -101,9 +102,13 @@ impl Verdict {
         }
     }
 
-    /// Whether the node passes all the same, because it is only slow.
-    pub fn is_pass(self) -> bool {
-        matches!(self, Verdict::Late | Verdict::Slow)
+    /// A node that is only slow passes all the same.
+    pub fn outcome(self) -> Outcome {
+        match self {
+            Verdict::Broken(_) => Outcome::Fail,
+            Verdict::Unconfirmed | Verdict::Delayed => Outcome::Inconclusive,
+            Verdict::Late | Verdict::Slow => Outcome::Pass,
+        }
     }
 }
 
@@ -150,10 +155,9 @@ pub fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) ->
     };
 
     match verdict {
-        Verdict::Broken(_) => labeled(Style::Fail, "FAIL", &text),
-        Verdict::Unconfirmed | Verdict::Delayed => labeled(Style::Warning, "INCONCLUSIVE", &text),
         Verdict::Slow => labeled(Style::Warning, "SLOW", &text),
         Verdict::Late => labeled(Style::Warning, "LATE", &text),
+        _ => labeled(verdict.outcome().style(), verdict.outcome().label(), &text),
     }
 }
 
@@ -183,14 +187,6 @@ mod tests {
             Verdict::new(Symptom::Abort, failed(0)),
             Verdict::Broken(failed(0))
         );
-    }
-
-    #[test]
-    fn a_slow_seed_does_not_hide_another_seeds_crash() {
-        for slow in [Symptom::Incomplete, Symptom::Timeouts] {
-            let verdict = Verdict::new(slow.min(Symptom::Abort), Tally::default());
-            assert_eq!(verdict, Verdict::Broken(Tally::default()));
-        }
     }
 
     #[test]

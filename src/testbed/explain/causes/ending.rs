@@ -1,6 +1,7 @@
-//! Checks the end state of a [story](crate::sim::story) that says `expect all`.
+//! Turns the expectations of a [story](crate::sim::story) that says `expect all` into findings,
+//! which the run's [ranking](crate::run::result::Ranking) treats like any others.
 //!
-//! A story is a script of client requests and faults. Its *writes* are broadcasts, additions to a
+//! A story's *writes* are broadcasts, additions to a
 //! counter, or messages sent to a `kafka` log. When it ends, a client reads from each node once
 //! more: that is the node's *final read*.
 
@@ -14,62 +15,32 @@ use super::replay::replay;
 use super::timeline::{Exchanges, Focus, shorten_json};
 use super::witness::{kafka, successes};
 use crate::recording::reader::{Completion, Message, Operation, Recorded};
-use crate::run::result::{Delays, Finding, Ranking, RunResult, Source};
+use crate::run::result::{Finding, RunResult, Source, Validity};
 use crate::sim::story::{KEY, Story};
 use crate::support::words::{duration, join, list, plural, seconds, was_or_were};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{AnomalyKind, FindingKind};
+use crate::workloads::{AnomalyKind, FindingKind, Problems, Verdict};
 
 /// The maximum number of per-node findings to list in a verdict.
 const MAX_CLAUSES: usize = 2;
 
-/// What was wrong with a story's run, and what it left untested.
-#[derive(Clone, Debug, Default)]
-pub struct Findings {
-    pub problems: Vec<Finding>,
-    /// Caveats, such as a fault that had no effect, one clause each.
-    pub warnings: Vec<String>,
-    pub delays: Delays,
-}
-
-impl Findings {
-    /// The findings of the workload's checker and the engine. A story has no limits.
-    pub fn of(result: &RunResult) -> Findings {
-        let mut problems = result.findings();
-        problems.retain(|problem| !problem.kind.is_limit());
-        Findings {
-            problems,
-            warnings: result.verdict.warnings.clone(),
-            delays: result.delays(),
-        }
-    }
-}
-
-/// Checks `expect all`: every running node's final read must have every acknowledged write.
-/// `checked` is what the workload's checker found, which this function adds to or overrules.
-///
-/// Returns the problems in the order in which they are reported (none if the story passes), and
-/// the warnings, which do not fail the story.
-pub fn check_ending(
-    story: &Story,
-    run: &Recorded<'_>,
-    checked: Findings,
-) -> (Ranking, Vec<String>) {
-    let Findings {
-        mut problems,
-        mut warnings,
-        delays,
-    } = checked;
-
-    // The `kafka` checker assumes that no message is sent twice. If the story does send one twice,
-    // discard the problems, except for the minor ones that Maelstrom would tolerate.
+/// Checks `expect all`: every running node's final read must have every acknowledged write. This
+/// adds to the checker's problems in `result`, and replaces those that would only repeat it.
+pub fn check_expectations(story: &Story, run: &Recorded<'_>, result: &mut RunResult) {
+    // The `kafka` checker assumes that no message is sent twice.
     let values: BTreeSet<i64> = story.values().collect();
     let has_duplicates = values.len() < story.values().count();
     if story.is_log() && has_duplicates {
-        problems.retain(is_warning);
-        warnings.push("offsets were not checked, because the story sends a message twice".into());
+        let mut verdict = Verdict {
+            problems: Problems::default(),
+            ..result.verdict.clone()
+        };
+        let warning = "offsets were not checked, because the story sends a message twice";
+        verdict.warnings.push(warning.into());
+        *result = RunResult::new(&result.options, result.counts.clone(), verdict);
     }
 
+    let mut problems = std::mem::take(&mut result.problems);
     let actions = story.actions.iter();
     let writes = actions.filter(|(_, action)| action.is_write()).count();
     let acknowledged = count_acknowledged(run, &values);
@@ -85,26 +56,25 @@ pub fn check_ending(
     }
 
     // Warn if a node did not list a `kafka` offset that had been committed on another node.
+    let warnings = &mut result.verdict.warnings;
     warnings.extend(find_stale_commit(run));
     if 0 < acknowledged && acknowledged < writes {
         warnings.push(format!(
-            "only {acknowledged} of {} {} acknowledged; the nodes may lose the rest",
+            "only {acknowledged} of {} {} acknowledged; the nodes may lose the rest, unless \
+             a read has returned them",
             plural(writes, "write"),
             was_or_were(acknowledged)
         ));
     }
 
-    // Sort the problems, worst first. `delays` says which of them a busy machine can have caused.
-    let ranking = Ranking::new(problems, &delays);
-    // Do not repeat as a warning what the ranking already says.
-    let is_ranked = |text: &String| ranking.findings.iter().any(|it| it.finding.text == *text);
-    warnings.retain(|warning| !is_ranked(warning));
-    (ranking, warnings)
-}
-
-/// Whether Maelstrom would tolerate this problem.
-fn is_warning(problem: &Finding) -> bool {
-    problem.source == Source::Warning
+    result.validity = match result.validity {
+        _ if problems.is_empty() => Validity::Valid,
+        Validity::Undecided if problems.iter().all(|it| it.kind == FindingKind::Unchecked) => {
+            Validity::Undecided
+        }
+        _ => Validity::NotValid,
+    };
+    result.problems = problems;
 }
 
 /// Updates `problems` with what is wrong with the final reads. If nothing at all is wrong, it looks
@@ -119,7 +89,7 @@ fn check_final_reads(story: &Story, run: &Recorded<'_>, problems: &mut Vec<Findi
     let missing = find_missing(run);
     if !missing.is_empty() {
         lead_with_final_reads(story, problems, missing.join("; "));
-    } else if problems.iter().all(is_warning) {
+    } else if problems.is_empty() {
         problems.extend(find_hang(run).map(|text| Finding::new(FindingKind::NoReply, text)));
     }
 }
@@ -127,13 +97,11 @@ fn check_final_reads(story: &Story, run: &Recorded<'_>, problems: &mut Vec<Findi
 /// Says that nothing was acknowledged, in front of the checker's first problem, which says why.
 fn lead_with_no_acknowledgement(problems: &mut Vec<Finding>) {
     let mut lead = Finding::new(FindingKind::NoReply, "nothing was acknowledged");
-    if let Some(why) = problems.first().filter(|it| !is_warning(it)) {
+    if let Some(why) = problems.first() {
         lead.kind = why.kind.min(lead.kind);
         lead.text += &format!("; {}", why.text);
     }
-
-    problems.retain(is_warning);
-    problems.insert(0, lead);
+    *problems = vec![lead];
 }
 
 /// Adds `text`, which says what is wrong with the final reads, in place of the checker's problems
@@ -154,7 +122,7 @@ fn lead_with_final_reads(story: &Story, problems: &mut Vec<Finding>, text: Strin
         problems.retain(|it| {
             let is_repeat =
                 it.kind.is_absence() || it.kind == FindingKind::NoReplication || is_excess(it);
-            is_warning(it) || !is_repeat
+            !is_repeat
         });
     }
     problems.insert(0, Finding::new(kind, text).with_time(Instant::ZERO));

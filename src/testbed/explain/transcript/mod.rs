@@ -44,7 +44,6 @@ use hubcast::workload::json_set::JsonBroadcast;
 
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::causes::ending::Findings;
 use crate::recording::writer::Recording;
 use crate::run::engine::{Engine, ProgressLine};
 use crate::run::options::{Concurrency, Job, Options};
@@ -105,8 +104,6 @@ pub struct Transcript {
     pub faults: Vec<(Instant, Action)>,
     /// When each node released its held values, by sending them or flushing a batch no one needed.
     pub flushes: BTreeSet<(usize, Instant)>,
-    /// What the workload's checker found.
-    pub findings: Findings,
 }
 
 /// A message from one node to another.
@@ -219,8 +216,9 @@ pub fn can_describe(story: &Story) -> bool {
     matches!(story.workload, Name::Broadcast | Name::Kafka) && !story.actions.iter().any(is_read)
 }
 
-/// Runs a story and returns its transcript. Records the run, with each node's values, in `dir`.
-pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
+/// Runs a story and returns its transcript and its result. Records the run, with each node's
+/// values, in `dir`.
+pub fn run_story(story: &Story, dir: &Path) -> Result<(Transcript, RunResult), Failure> {
     let mut simulation = start_nodes(story)?;
 
     // The warm-up is a run of its own on the same nodes. It is not narrated, and the story's
@@ -240,9 +238,8 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
     let mut tracer = Tracer::new(story, simulation);
     tracer.describe_start();
     let result = run(&options, &warm_up_steps, &mut tracer, recording)?;
-    tracer.transcript.findings = Findings::of(&result);
     tracer.describe_end(&options);
-    Ok(tracer.transcript)
+    Ok((tracer.transcript, result))
 }
 
 /// Creates the story's nodes in memory. They log at the debug level, because many sentences come
@@ -335,6 +332,7 @@ pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
     options.load.concurrency = Concurrency::EachNode(clients.unwrap_or_default().max(1));
     options.virtual_time = true;
     options.rules.quirks = Some(false);
+    options.rules.story = Some(story.clone());
     options.load.steps = steps;
     options
 }

@@ -571,7 +571,7 @@ mod tests {
     fn escapes_story_text() {
         let text = "# A < B\n0 say <b> & </svg>";
         let story: Story = text.parse().unwrap();
-        let transcript = in_scratch_dir(|dir| run_story(&story, dir)).unwrap();
+        let (transcript, _) = in_scratch_dir(|dir| run_story(&story, dir)).unwrap();
         let picture = picture(&story, &transcript);
         picture.assert_contains_all(&[">A &lt; B</text>", ">&lt;b&gt; &amp; &lt;/svg&gt;</text>"]);
         assert_eq!(picture.matches("</svg>").count(), 1);

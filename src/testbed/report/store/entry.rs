@@ -16,8 +16,8 @@ use hubcast::json::Json;
 use super::timestamp;
 use crate::recording::cleanup::ENTRY;
 use crate::recording::writer::cannot_write;
-use crate::report::INTERRUPTED;
-use crate::run::result::Outcome;
+use crate::report::{FINISHED, INTERRUPTED};
+use crate::run::result::{Outcome, RunResult};
 use crate::support::failure::Failure;
 
 /// How many bytes of a script's shebang line are read.
@@ -45,11 +45,20 @@ impl From<Outcome> for Status {
 }
 
 impl Status {
+    /// The status of a run that has ended with this result.
+    pub fn of(result: &RunResult) -> Status {
+        if result.has_verdict() {
+            result.outcome().into()
+        } else {
+            Status::Finished
+        }
+    }
+
     fn label(&self) -> &str {
         match self {
             Status::Running => "RUNNING",
             Status::Session => "SESSION",
-            Status::Finished => "FINISHED",
+            Status::Finished => FINISHED,
             Status::Interrupted => INTERRUPTED,
             Status::Verdict(label) => label,
         }

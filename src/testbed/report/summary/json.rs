@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::explain::ExplainedRun;
 use crate::explain::causes::MessageBreakdown;
+use crate::report::FINISHED;
 use crate::run::result::{Fault, KindCounts, Metric, Outcome, QUANTILES, Validity, compared};
 use crate::sim::world::nemesis::FaultType;
 use crate::support::words::floor;
@@ -16,7 +17,12 @@ impl ExplainedRun {
     /// is the latency target, `bill` the message breakdown, and `disorders` are linearizability
     /// violations.
     pub fn to_json(&self) -> Json<'static> {
-        self.to_json_with_verdict(self.outcome().label())
+        let verdict = if self.has_verdict() {
+            self.outcome().label()
+        } else {
+            FINISHED
+        };
+        self.to_json_with_verdict(verdict)
     }
 
     /// Builds the object in `results.json`. `verdict` is a label such as `PASS`. The caller chooses
@@ -36,7 +42,7 @@ impl ExplainedRun {
         let stricter = [self.unusable_replies(), self.stricter_notes()].concat();
 
         object([
-            ("valid", Json::Bool(self.validity == Validity::Valid)),
+            ("valid", Json::Bool(self.is_valid())),
             // The settings.
             ("command", string(options.job.name())),
             ("seed", Json::Number(options.seed.to_string().into())),
@@ -223,7 +229,7 @@ impl ExplainedRun {
     /// Whether the run meets each challenge's limits, such as `{"3d":null,"3e":true}`.
     fn limits_json(&self) -> Json<'static> {
         let challenges = compared(&self.options).iter();
-        object(challenges.map(|limits| (limits.name, is_met(self.outcome_under(limits)))))
+        object(challenges.map(|limits| (limits.name, is_met(self.outcome_of_challenge(limits)))))
     }
 }
 

@@ -60,8 +60,10 @@ impl ExplainedRun {
 
     /// The run's problems that none of its causes stands in for.
     pub fn unexplained_problems(&self) -> Vec<String> {
-        let problems = self.problems.iter();
-        problems
+        let findings = self.ranking().findings;
+        findings
+            .iter()
+            .map(|it| &it.finding)
             .filter(|it| !(it.is_about_items() && self.has_cause_for(it.kind)))
             .map(|it| it.text.clone())
             .collect()

@@ -97,8 +97,7 @@ impl ExplainedRun {
     /// such a run.
     fn describe_failed_requests(&self) -> Option<String> {
         let share = self.availability?;
-        let is_valid = self.validity == Validity::Valid && self.is_available();
-        (is_valid && share < 0.5).then(|| {
+        (self.is_valid() && share < 0.5).then(|| {
             format!(
                 "most requests failed or timed out (only {}% succeeded), so this run proves little",
                 (share * 100.0).floor()

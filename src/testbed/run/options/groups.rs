@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Concurrency;
 use crate::sim::nodes::program::Program;
-use crate::sim::story::Action;
+use crate::sim::story::{Action, Story};
 use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::topology::Topology;
 use crate::workloads::KeyDistribution;
@@ -78,6 +78,8 @@ pub struct RuleOptions {
     pub consistency: Option<Consistency>,
     /// Whether the testbed's stricter rules also apply to programs other than hubcast.
     pub strict: bool,
+    /// The story that the run plays, if any. Its expectations decide the run.
+    pub story: Option<Story>,
     /// Whether to imitate Maelstrom's quirks. By default, only for external programs.
     pub quirks: Option<bool>,
 }

@@ -14,7 +14,7 @@ mod target;
 use std::time::Duration;
 
 use super::options::{Job, Options};
-use crate::workloads::{FindingKind, Role, Rule, Verdict, quantile};
+use crate::workloads::{FindingKind, ProblemGroup, Role, Rule, Verdict, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts, Timeout};
 pub use findings::{find_silence, find_unusable_replies};
@@ -121,9 +121,38 @@ impl RunResult {
         }
     }
 
-    /// The sentences of [`RunResult::problems`].
+    /// The sentences of the findings that decide the run, the leading one first.
     pub fn problem_texts(&self) -> Vec<String> {
-        self.problems.iter().map(|it| it.text.clone()).collect()
+        let findings = self.ranking().findings;
+        findings.into_iter().map(|it| it.finding.text).collect()
+    }
+
+    /// Whether the workload's guarantees, the required availability and a story's expectations
+    /// held. A missed limit does not matter here.
+    pub fn is_valid(&self) -> bool {
+        self.validity == Validity::Valid && self.is_available()
+    }
+
+    /// The replies that the checks found impossible or unusable, but that do not fail the run.
+    /// There is one group for each check.
+    pub fn tolerated_wrong_replies(&self) -> Vec<&ProblemGroup> {
+        let (rules, said): (&[Rule], _) = match (self.has_verdict(), self.options.is_strict()) {
+            (false, _) => (
+                &[Rule::Maelstrom, Rule::Stricter, Rule::UnusableReply],
+                Vec::new(),
+            ),
+            (true, false) => (&[Rule::Stricter, Rule::UnusableReply], self.problem_texts()),
+            (true, true) => return Vec::new(),
+        };
+
+        let all = [&self.verdict.problems, &self.counts.problems];
+        let groups = all
+            .into_iter()
+            .flat_map(|problems| problems.groups_of(rules));
+        groups
+            .filter(|group| !group.check.kind().may_be_slowness())
+            .filter(|group| !said.iter().any(|text| text.contains(&group.summary())))
+            .collect()
     }
 
     /// Whose rule the run breaks if too few of its operations succeeded; `None` if enough did.

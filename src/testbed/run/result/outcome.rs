@@ -108,9 +108,18 @@ impl RunResult {
         ranking.outcome() == Outcome::Fail || ranking.is_spoilt_by_stalls()
     }
 
+    /// Whether the run is a test. A story without expectations is only shown.
+    pub fn has_verdict(&self) -> bool {
+        self.options
+            .rules
+            .story
+            .as_ref()
+            .is_none_or(|story| story.expects_all)
+    }
+
     /// Whether a single run exits with 0.
     pub fn exits_successfully(&self) -> bool {
-        self.ranking().exits_successfully()
+        !self.has_verdict() || self.ranking().exits_successfully()
     }
 
     /// Whether a latency limit is enforced, but no value became stable.
@@ -131,6 +140,15 @@ impl RunResult {
             Some(_) => worst(&self.check_limits(&[*limits])),
             None => Outcome::Fail,
         }
+    }
+
+    /// Like [`RunResult::outcome_under`], but a run that has lost data, say, meets no challenge.
+    pub fn outcome_of_challenge(&self, limits: &Limits) -> Outcome {
+        let findings = self.ranking().findings;
+        let others = findings.iter().filter(|it| !it.finding.kind.is_limit());
+        others.fold(self.outcome_under(limits), |worst, it| {
+            worst.max(it.outcome)
+        })
     }
 
     /// Checks each metric against the strictest of these limits.

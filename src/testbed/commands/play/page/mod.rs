@@ -4,6 +4,7 @@ use hubcast::time::Instant;
 
 use super::{Source, explain_why};
 use crate::commands::stories::list_items;
+use crate::commands::story_ending::Notes;
 use crate::explain::causes;
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
@@ -35,12 +36,12 @@ const MAX_SAVED: u64 = 4_000_000;
 /// Returns an HTML page that replays a run of `story`, a script of requests and faults, without a
 /// server. `program` ran the story (`None` for hubcast), and `source` says where the story came
 /// from. `files` is the run's recording, of which at most [`MAX_SAVED`] bytes are embedded.
-/// `sentences` describe the run's events, and `note` is shown when the page opens.
+/// `sentences` describe the run's events, and `notes` are shown when the page opens.
 pub fn saved_page(
     story: &Story,
     program: Option<&Program>,
     source: Source<'_>,
-    note: &str,
+    notes: &Notes,
     files: &Files,
     sentences: &[Sentence],
 ) -> String {
@@ -50,7 +51,7 @@ pub fn saved_page(
     let items = list_items(story, &recorded);
     let whys = whys_as_json(&recorded, &items.names);
 
-    let mut note = note.to_owned();
+    let mut note = notes.trouble.clone();
     if files.messages.size() > MAX_SAVED {
         note += " The story is too long to show in full; this is its beginning.";
     }
@@ -60,8 +61,15 @@ pub fn saved_page(
     }
 
     let note = string(note.trim_start());
+    let verdict = notes
+        .verdict
+        .as_ref()
+        .map_or("null".into(), |(outcome, reason)| {
+            list([string(outcome.label()), string(reason)])
+        });
     let run = run_as_json(files, sentences, Some(MAX_SAVED));
-    let fields = format!(r#""isLive":false,"note":{note},"whys":{whys},"run":{run}"#);
+    let fields =
+        format!(r#""isLive":false,"note":{note},"verdict":{verdict},"whys":{whys},"run":{run}"#);
     fill(story, program, source, &fields)
 }
 

@@ -5,9 +5,7 @@ use hubcast::json::Json;
 use hubcast::workload::Name;
 
 use crate::commands::stories::find_failed_item;
-use crate::commands::story_ending::describe_problems;
 use crate::explain::ExplainedRun;
-use crate::explain::causes::ending::Findings;
 use crate::explain::causes::{self, Cause, Explanation, ending};
 use crate::recording::reader::{Files, Operation, Recorded};
 use crate::report::summary::{Brief, Layout};
@@ -28,19 +26,27 @@ pub struct Finding {
     pub evidence: Vec<Part>,
     /// The same with a diagram and nothing left out, if there is anything to show.
     pub trace: Option<String>,
-    /// Identifies the data race or the uncaught exception that a warning is about.
-    pub signature: Option<String>,
+    /// What is wrong, but would not fail the story by itself.
+    pub warnings: Vec<Warning>,
     pub symptom: Symptom,
+    /// The kind of the problem that leads the run's ranking.
+    pub kind: FindingKind,
     /// Whether the story's fault dropped any message.
     pub had_fault: bool,
     /// Whether another attempt may replace this one.
     pub may_be_repeated: bool,
 }
 
-/// The most serious problem seen in a play. The variants are sorted from most to least serious.
-/// Only a story's most serious symptom is replayed, so those that a replay can excuse must come
-/// after those that it cannot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// Something that is allowed, but probably not intended.
+#[derive(Debug)]
+pub struct Warning {
+    /// The same for all plays that show the same bug, so that it is reported once.
+    pub key: String,
+    pub text: String,
+}
+
+/// What a replay would have to change to tell whether the node is broken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Symptom {
     /// A wrong reply that waiting longer could not fix.
     WrongReply,
@@ -54,7 +60,7 @@ pub enum Symptom {
     Other,
     /// Replies or values were missing, but the machine was too busy to tell why.
     Delayed,
-    /// Something that is allowed, but probably not intended.
+    /// The story passed, with warnings.
     Warning,
 }
 
@@ -66,48 +72,62 @@ impl Symptom {
 }
 
 impl Finding {
+    /// The key to sort by. It follows the ranking, except that a failure which may turn out to be
+    /// `LATE` or `SLOW` comes after the others.
+    pub fn order(&self) -> (bool, bool, FindingKind) {
+        let may_be_excused = matches!(self.symptom, Symptom::Incomplete | Symptom::Timeouts);
+        (!self.symptom.is_failure(), may_be_excused, self.kind)
+    }
+
     /// The finding for a node that ended the story early, for example by crashing.
     pub fn abort(failure: &Failure) -> Finding {
         let layout = Layout::for_terminal();
         let (reason, mut evidence) = Brief::split_abort(failure, layout);
         evidence.insert(0, Rank::Cause.of(layout.sentence(reason)));
         let summary = format!("n{} aborted the story", failure.node.unwrap_or_default());
-        let symptom = match Ranking::of_abort(failure).outcome() {
+        let ranking = Ranking::of_abort(failure);
+        let symptom = match ranking.outcome() {
             Outcome::Inconclusive => Symptom::Delayed,
             _ => Symptom::Abort,
         };
         Finding {
             evidence,
-            ..Finding::new(symptom, summary)
+            ..Finding::new(symptom, summary, &ranking)
         }
     }
 
-    fn new(symptom: Symptom, summary: String) -> Finding {
+    fn new(symptom: Symptom, summary: String, ranking: &Ranking) -> Finding {
         Finding {
             summary,
             evidence: Vec::new(),
             trace: None,
-            signature: None,
+            warnings: Vec::new(),
             symptom,
+            kind: ranking.kinds().next().unwrap_or_default(),
             had_fault: true,
             may_be_repeated: false,
         }
     }
 }
 
-/// Checks the recording of a story as `expect all` does. Returns `None` if there is nothing to
-/// report.
+/// The finding for a story's run. Returns `None` if there is nothing to report.
 pub fn check(story: &BuiltIn, result: &ExplainedRun, files: &Files) -> Option<Finding> {
-    let run = files.parse();
-    let (ranking, _) = ending::check_ending(&story.parsed, &run, Findings::of(result));
-    match ranking.outcome() {
-        Outcome::Pass => find_warning(result, &run),
-        Outcome::Inconclusive => Some(Finding {
+    let (run, ranking) = (files.parse(), result.ranking());
+    let warnings = find_warnings(story, result, &run);
+
+    let finding = match ranking.outcome() {
+        Outcome::Pass if warnings.is_empty() => return None,
+        Outcome::Pass => Finding::new(Symptom::Warning, String::new(), &ranking),
+        Outcome::Inconclusive => Finding {
             may_be_repeated: ranking.may_be_repeated(),
-            ..Finding::new(Symptom::Delayed, result.describe_delay())
-        }),
-        Outcome::Fail => Some(explain_failure(story, result, &ranking, run)),
-    }
+            ..Finding::new(Symptom::Delayed, result.describe_delay(), &ranking)
+        },
+        Outcome::Fail => explain_failure(story, result, &ranking, run),
+    };
+    Some(Finding {
+        warnings,
+        ..finding
+    })
 }
 
 /// Builds the finding for a story that failed. `ranking` holds the problems that the checks found.
@@ -121,7 +141,7 @@ fn explain_failure(
     ranking: &Ranking,
     mut run: Recorded<'_>,
 ) -> Finding {
-    let symptom = find_symptom(story, ranking, &run);
+    let symptom = find_symptom(story, result, &run);
     let item = find_failed_item(result, &run);
     let layout = Layout::for_terminal();
     let stderr = result.quote_stderr(layout);
@@ -138,7 +158,7 @@ fn explain_failure(
         evidence: collect_evidence(result, brief, stderr, layout),
         trace: (!trace.is_empty()).then_some(trace),
         had_fault: ending::had_fault(&run),
-        ..Finding::new(symptom, describe_problems(ranking))
+        ..Finding::new(symptom, result.problem_texts().join("; "), ranking)
     }
 }
 
@@ -180,28 +200,33 @@ fn collect_evidence(
     evidence
 }
 
-/// The most important warning about a story that passed.
-fn find_warning(result: &ExplainedRun, run: &Recorded<'_>) -> Option<Finding> {
-    let logged = result
-        .describe_race()
-        .or_else(|| result.describe_uncaught_exception());
-    let signature = result
-        .counts
-        .diagnoses
-        .iter()
-        .find_map(Diagnosis::bug_signature);
+/// The warnings about a play: wrong replies that fail no story and, unless the evidence for a
+/// failure has them already, what the logs and the traffic show.
+fn find_warnings(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    let mut warn = |key: String, text: Option<String>| {
+        warnings.extend(text.map(|text| Warning { key, text }));
+    };
 
-    let warning = logged
-        .or_else(|| result.describe_flood())
-        .or_else(|| ending::find_stale_commit(run))?;
-    Some(Finding {
-        signature,
-        ..Finding::new(Symptom::Warning, warning)
-    })
+    for group in result.tolerated_wrong_replies() {
+        warn(format!("{:?}", group.check), Some(group.summary()));
+    }
+    if result.passes() {
+        let mut diagnoses = result.counts.diagnoses.iter();
+        let signature = diagnoses.find_map(Diagnosis::bug_signature);
+        let logged = result
+            .describe_race()
+            .or_else(|| result.describe_uncaught_exception());
+        warn(signature.unwrap_or(story.name.into()), logged);
+        warn("flood".into(), result.describe_flood());
+        warn("stale commit".into(), ending::find_stale_commit(run));
+    }
+    warnings
 }
 
 /// Classifies a story that failed, to decide which replay can tell a slow node from a broken one.
-fn find_symptom(story: &BuiltIn, ranking: &Ranking, run: &Recorded<'_>) -> Symptom {
+fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> Symptom {
+    let ranking = result.ranking();
     if ranking.has(FindingKind::WrongReply) {
         return Symptom::WrongReply;
     }
@@ -213,7 +238,8 @@ fn find_symptom(story: &BuiltIn, ranking: &Ranking, run: &Recorded<'_>) -> Sympt
         };
     }
 
-    if may_wait_for_network(story, run) && has_only_timeouts(ranking, run) {
+    let has_right_replies = result.tolerated_wrong_replies().is_empty();
+    if has_right_replies && may_wait_for_network(story, run) && has_only_timeouts(&ranking, run) {
         Symptom::Timeouts
     } else {
         Symptom::Other

@@ -77,7 +77,7 @@ const listProblems = () => {
     return element('p', {className}, problem);
   };
   const isExplained = problem => results.causes.length && !data.other_problems.includes(problem);
-  const problems = results.problems.filter(problem => problem !== summary);
+  const problems = results.problems.filter(problem => !summary.includes(problem));
   const explained = problems.filter(isExplained);
   const others = problems.filter(problem => !isExplained(problem)).map(problemNote);
   const items = (data.wrong_items ?? []).filter(item => stories.has(item));

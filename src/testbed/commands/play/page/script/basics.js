@@ -33,6 +33,7 @@
  * @property {[string, string][]} [examples] The title and text of each story in the menu.
  * @property {Recording} [run] Only in a saved page, like `note` and `whys`.
  * @property {string} [note]
+ * @property {[string, string] | null} [verdict] The label and its reason, if the story has expectations.
  * @property {Record<string, string>} [whys]
  */
 

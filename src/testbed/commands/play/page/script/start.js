@@ -31,6 +31,10 @@ const start = async () => {
     editor.readOnly = true;
     $('downloaded').hidden = !DATA.commands.needsDownload;
     loadRun(DATA.run);
+    if (DATA.verdict) {
+      setText($('verdict'), DATA.verdict.join(': '));
+      $('verdict').classList.add(DATA.verdict[0] === 'PASS' ? 'good' : 'bad');
+    }
     showError(DATA.note);
     isPlaying = false;
     showEvent(0);
