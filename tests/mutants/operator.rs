@@ -111,4 +111,38 @@ pub const OPERATOR: &[Patch] = &[
         right: "notices.discarded = Some(before.commit);",
         wrong: "notices.discarded = None;",
     },
+    Patch {
+        name: "resize: a blocked shrink is not logged",
+        file: "src/hubcast/node/notices.rs",
+        right: "&& !was_blocked",
+        wrong: "&& was_blocked",
+    },
+    Patch {
+        name: "resize: a lost log takes its configuration with it",
+        file: "src/hubcast/consensus/start.rs",
+        right: "replica.records = replica.durable.records().into();",
+        wrong: "",
+    },
+];
+
+/// Bugs that the random runs with changes of the node list must find by themselves.
+pub const RESIZES: &[Patch] = &[
+    Patch {
+        name: "resize: a lost disk speaks for a removed voter",
+        file: "src/hubcast/consensus/configuration.rs",
+        right: "find_undecided(configurations, replies.clone()).is_none()",
+        wrong: "configurations.iter().all(|former| min_voters(*former) <= current)",
+    },
+    Patch {
+        name: "resize: replay drops an added voter's admission",
+        file: "src/hubcast/consensus/durable.rs",
+        right: "is_new && voter < MAX_VOTERS",
+        wrong: "is_new && voter < admitted.len()",
+    },
+    Patch {
+        name: "resize: a removed voter loses its admission",
+        file: "src/hubcast/consensus/log.rs",
+        right: "voters.max(used)",
+        wrong: "voters.max(used).min(voters)",
+    },
 ];

@@ -34,6 +34,12 @@ pub enum ClusterError {
         /// Where the old journal is kept; `None` if the node has no journal.
         file: Option<String>,
     },
+    /// The cluster does not serve, because the node list has shrunk while too few of the remaining
+    /// voters were admitted.
+    ShrinkBlocked {
+        /// The number of voters that the cluster has to go back to.
+        voters: usize,
+    },
 }
 
 impl ClusterError {
@@ -54,6 +60,12 @@ impl ClusterError {
                  its {entries} committed entries and is taking theirs. Writes that only this voter \
                  had are lost"
             ),
+            ClusterError::ShrinkBlocked { voters } => format!(
+                "the node list has shrunk from {voters} voters, and the admitted voters that \
+                 remain are not a majority of those, so a removed node may have the only copy of \
+                 a write. Start all {voters} again with the old list and their journals, and wait \
+                 until each is admitted"
+            ),
         }
     }
 }
@@ -66,6 +78,7 @@ impl fmt::Display for ClusterError {
             ClusterError::SetAside { file: None, .. } => f.write_str("cluster-changed")?,
             ClusterError::SetAside { .. } => f.write_str("journal-set-aside")?,
             ClusterError::Discarded { .. } => f.write_str("log-discarded")?,
+            ClusterError::ShrinkBlocked { .. } => f.write_str("shrink-blocked")?,
         }
 
         if let ClusterError::SetAside { file, .. } | ClusterError::Discarded { file, .. } = self

@@ -90,6 +90,8 @@ pub struct Status {
     pub(crate) is_admitted: bool,
     /// Whether it takes part in the current term, with all the data that its log stands for.
     pub(crate) is_caught_up: bool,
+    /// The number of voters that the cluster has to go back to, if it cannot shrink.
+    pub(crate) needed_voters: Option<usize>,
 }
 
 /// A workload's cluster membership. Only workloads on the replicated log implement it.

@@ -106,13 +106,8 @@ pub(super) fn count_jointly(
     let current = configurations.last().copied().unwrap_or(0);
     let current_tally = count_among(current, replies.clone());
 
-    // Hearing from every current voter is conclusive only if they include a majority of each former
-    // configuration. After a shrink from five voters to two, for example, the three that left may
-    // have committed entries that neither of the two has.
-    let is_complete = current_tally.is_complete()
-        && configurations
-            .iter()
-            .all(|former| min_voters(*former) <= current);
+    let is_complete =
+        current_tally.is_complete() && find_undecided(configurations, replies.clone()).is_none();
 
     configurations
         .iter()
@@ -120,6 +115,22 @@ pub(super) fn count_jointly(
         .find(|tally| !tally.is_majority())
         .unwrap_or(current_tally)
         .with_complete(is_complete)
+}
+
+/// The largest configuration that these replies cannot speak for, because they come neither from
+/// all its voters nor from a majority that counts.
+///
+/// After a shrink, that can be so although every current voter has replied. Say voters 1 and 2 of
+/// three commit an entry, voter 1 loses its memory, and voter 2 is removed with the last copy.
+pub(super) fn find_undecided(
+    configurations: &[usize],
+    replies: impl Iterator<Item = (usize, bool)> + Clone,
+) -> Option<usize> {
+    let is_undecided = |voters: &usize| {
+        let tally = count_among(*voters, replies.clone());
+        !tally.is_complete() && !tally.is_majority()
+    };
+    configurations.iter().copied().filter(is_undecided).max()
 }
 
 /// Tallies the `(voter, is_admitted)` replies that come from the first `voters` voters.
@@ -141,6 +152,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// *node list* that it comes from, hence the name.
     pub(crate) fn lists(&self) -> impl Iterator<Item = usize> {
         self.durable.configuration.needed(self.durable.commit)
+    }
+
+    /// The number of voters that the cluster has to go back to, if this voter has found that it
+    /// cannot shrink: everyone voted for it, yet too few of the former voters count.
+    pub(crate) fn needed_voters(&self) -> Option<usize> {
+        self.needed_voters
     }
 
     /// Whether a message comes from a voter with another node list, which gives terms other
@@ -208,8 +225,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         needed
     }
 
-    /// After a restart, starts a term in the current configuration if the last term belongs to
-    /// another.
+    /// After a restart or memory loss, starts a term in the current configuration if the last term
+    /// belongs to another.
     pub(super) fn change_configuration(&mut self) {
         let term = self.durable.term;
         let voters = self.peers.len();

@@ -1,6 +1,6 @@
 //! The state that survives a restart, and the records that restore it.
 
-use super::log::{Entry, Log, LogPart, Snapshot};
+use super::log::{Entry, Log, LogPart, Snapshot, fit_admitted};
 use super::{Configuration, MAX_VOTERS};
 
 /// What a voter must have on disk before it sends a message.
@@ -21,7 +21,8 @@ pub struct Durable<C, S> {
     pub log: Log<C, S>,
     /// The *commit index*: the number of committed entries. They never change.
     pub commit: u64,
-    /// The admitted incarnation of each voter, according to the committed entries.
+    /// The admitted incarnation of each voter, according to the committed entries. It includes
+    /// removed voters that were ever admitted, because they may return.
     pub admitted: Vec<u64>,
     /// The log's configuration.
     pub configuration: Configuration,
@@ -85,7 +86,7 @@ impl<C: Clone, S: Clone> Durable<C, S> {
     /// Resizes the state for the current voters, but keeps the log's configuration.
     pub(super) fn set_voters(&mut self, voters: usize) {
         self.incarnations.resize(voters, 0);
-        self.admitted.resize(voters, 0);
+        fit_admitted(&mut self.admitted, voters);
         self.log.set_voters(voters);
         if self.configuration.voters == 0 {
             self.configuration.voters = voters;
@@ -166,7 +167,7 @@ impl<C: Clone, S: Clone> Durable<C, S> {
         // `self.admitted` may include later admissions, so start from the previous snapshot.
         let mut admitted = match self.log.snapshot() {
             Some(before) => before.admitted.clone(),
-            None => vec![0; self.admitted.len()],
+            None => vec![0; self.incarnations.len()],
         };
         let start = self.log.snapshot_index();
         admit(&mut admitted, self.log.range(start, index));
@@ -190,31 +191,33 @@ impl<C: Clone, S: Clone> Durable<C, S> {
             .map(|(voter, incarnation)| Record::Incarnation { voter, incarnation })
             .collect();
 
-        records.push(match self.log_term {
-            None => Record::MemoryLoss,
-            Some(term) => {
-                let snapshot = self.log.snapshot();
-                let start = snapshot.map_or(0, |snapshot| snapshot.index);
-                let part = LogPart {
-                    snapshot: snapshot.cloned(),
-                    configuration: Some(self.configuration.clone()),
-                    ..self.log.part(start)
-                };
-                Record::Log { term, part }
-            }
-        });
+        // Even a lost log has a configuration, without which a shrink would go unnoticed.
+        let snapshot = self.log.snapshot();
+        let part = LogPart {
+            snapshot: snapshot.cloned(),
+            configuration: Some(self.configuration.clone()),
+            ..self.log.part(self.log.snapshot_index())
+        };
+        let term = self.log_term.unwrap_or(0);
+        records.push(Record::Log { term, part });
+        if self.log_term.is_none() {
+            records.push(Record::MemoryLoss);
+        }
 
-        // These come last, because the previous record resets the term and supplies the entries.
+        // These come last, because the previous records reset the term and supply the entries.
         records.extend([Record::Term(self.term), Record::Commit(self.commit)]);
         records
     }
 }
 
-/// Applies the admissions in `entries`, skipping voters that are no longer in the node list.
-fn admit<'a, C: 'a>(admitted: &mut [u64], entries: impl Iterator<Item = &'a Entry<C>>) {
+/// Applies the admissions in `entries`. `admitted` grows as needed: it may come from a snapshot
+/// that was taken before the voter was added.
+fn admit<'a, C: 'a>(admitted: &mut Vec<u64>, entries: impl Iterator<Item = &'a Entry<C>>) {
     for (voter, incarnation) in entries.filter_map(Entry::admission) {
-        if let Some(admitted) = admitted.get_mut(voter) {
-            *admitted = incarnation.max(*admitted);
+        let is_new = incarnation > admitted.get(voter).copied().unwrap_or(0);
+        if is_new && voter < MAX_VOTERS {
+            admitted.resize(admitted.len().max(voter + 1), 0);
+            admitted[voter] = incarnation;
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use super::configuration::{Configuration, count_jointly};
+use super::configuration::{Configuration, count_jointly, find_undecided};
 use super::durable::Record;
 use super::log::LogPart;
 use super::peer::Vote;
@@ -75,21 +75,30 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Counts the votes for this candidate, including its own.
-    pub(super) fn count_votes(&self) -> Tally {
+    /// The votes for this candidate, including its own, as `(voter, is_admitted)` pairs.
+    fn votes(&self) -> impl Iterator<Item = (usize, bool)> + Clone {
         let votes = self
             .peers
             .iter()
             .enumerate()
             .filter_map(|(voter, peer)| Some((voter, peer.vote.as_ref()?.is_admitted)));
         let own = (self.own, self.durable.is_admitted(self.own));
-        count_jointly(&self.electing_configurations(), votes.chain([own]))
+        votes.chain([own])
+    }
+
+    /// Counts the votes for this candidate.
+    pub(super) fn count_votes(&self) -> Tally {
+        count_jointly(&self.electing_configurations(), self.votes())
     }
 
     /// Becomes the current term's leader if there are enough votes.
     pub(super) fn try_to_lead(&mut self) {
         let tally = self.count_votes();
         if !self.is_elected(tally) {
+            // If everyone has voted, the missing votes are those of removed voters.
+            if self.votes().count() == self.peers.len() {
+                self.needed_voters = find_undecided(&self.electing_configurations(), self.votes());
+            }
             return;
         }
 

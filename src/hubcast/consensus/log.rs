@@ -29,10 +29,18 @@ pub enum Entry<C> {
 pub struct Snapshot<S> {
     /// The number of entries that the snapshot replaces.
     pub index: u64,
-    /// Each voter's admitted incarnation.
+    /// Each voter's admitted incarnation, as in [`Durable::admitted`](super::Durable::admitted).
     pub admitted: Vec<u64>,
     /// The caller's state.
     pub state: S,
+}
+
+/// Gives each of the `voters` a place among the `admitted` incarnations. A removed voter keeps its
+/// admission: if it returns with its journal, it will not ask for another.
+pub(super) fn fit_admitted(admitted: &mut Vec<u64>, voters: usize) {
+    let last = admitted.iter().rposition(|incarnation| *incarnation > 0);
+    let used = last.map_or(0, |last| last + 1);
+    admitted.resize(voters.max(used), 0);
 }
 
 /// A suffix of a log, as carried by messages and records.
@@ -183,7 +191,7 @@ impl<C: Clone, S: Clone> Log<C, S> {
     /// Changes the number of voters in the snapshot.
     pub(super) fn set_voters(&mut self, voters: usize) {
         if let Some(snapshot) = &mut self.snapshot {
-            snapshot.admitted.resize(voters, 0);
+            fit_admitted(&mut snapshot.admitted, voters);
         }
     }
 

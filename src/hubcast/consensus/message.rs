@@ -62,11 +62,11 @@ impl<C, S> Body<C, S> {
             return true;
         };
 
+        // An admission may date from when the cluster was larger.
         let is_snapshot_valid = log
             .snapshot
             .as_ref()
-            .is_none_or(|snapshot| snapshot.admitted.len() == voters);
-        // An admission may date from when the cluster was larger.
+            .is_none_or(|snapshot| (voters..=MAX_VOTERS).contains(&snapshot.admitted.len()));
         let are_admissions_valid = log
             .entries
             .iter()

@@ -40,6 +40,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         // The new log may be missing this voter's commands.
         self.mark_unsent();
         self.on_timeout = OnTimeout::Retransmit;
+        self.needed_voters = None;
     }
 
     /// Handles entries from the leader of `term`.

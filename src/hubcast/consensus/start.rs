@@ -29,10 +29,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// If `voters` exceeds [`MAX_VOTERS`], or `own` is not below `voters`.
     pub fn new(voters: usize, own: usize, incarnation: u64) -> Replica<C, S> {
         let mut replica = Replica::with_peers(voters, own, Peer::in_new_cluster);
+
+        // Either way, log the number of voters, since it may change across a restart.
         if incarnation > 0 {
             replica.lose_memory(incarnation);
+            replica.records = replica.durable.records().into();
         } else {
-            // Log the number of voters, since it may change across a restart.
             replica.record(Record::Log {
                 term: 0,
                 part: LogPart {
@@ -70,6 +72,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.peers.fill(Peer::new());
         self.on_timeout = OnTimeout::Retransmit;
         self.election = Election::None;
+        self.change_configuration();
 
         // The caller will receive every command again.
         self.committed.clear();
@@ -191,6 +194,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             } else {
                 Election::None
             },
+            needed_voters: None,
             records: VecDeque::new(),
             outbox: VecDeque::new(),
             committed: VecDeque::new(),

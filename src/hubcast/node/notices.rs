@@ -138,6 +138,13 @@ impl<W: Workload> Running<W> {
             }
         }
 
+        let was_blocked = before.is_some_and(|before| before.needed_voters.is_some());
+        if let Some(voters) = status.needed_voters
+            && !was_blocked
+        {
+            self.cluster_error = Some(ClusterError::ShrinkBlocked { voters });
+        }
+
         notices.report(status, &self.node_ids, self.core.config.log);
     }
 

@@ -13,6 +13,8 @@ pub enum Input {
     Message(Box<Envelope>),
     /// A request for admission arrives without its message.
     Request(AdmissionRequest),
+    /// The cluster's ID, if there is one, arrives without a message.
+    ClusterId(Option<u64>),
     Timeout,
     /// A timeout while the caller takes the pending commands for delivered, rightly or not.
     TimeoutAfterDelivery,
@@ -20,8 +22,20 @@ pub enum Input {
     RetryCommands,
     /// The caller gets the last of the data that the committed entries stand for.
     CatchUp,
+    /// The caller has all unanswered messages retransmitted between timeouts.
+    RepeatMessages,
+    /// The voter runs for election, as it does rather than send a costly vote.
+    Stand,
+    /// A busy leader returns leadership to the first voter.
+    HandBack,
     /// The process restarts with its disk.
     Restart,
+    /// A majority has verified the disk of a restarted process, which cannot trust its terms yet.
+    Resume,
+    /// Every voter has verified the disk, either at once or after the process has resumed.
+    Verified {
+        has_resumed: bool,
+    },
     /// The process restarts without its disk.
     Forget,
     /// The process restarts without its disk, and takes that for the cluster's first start.
@@ -155,20 +169,15 @@ impl ReplicaGroup {
         match input {
             Input::Client(command) => node.propose(command),
             Input::Message(envelope) => {
-                let is_id_new = node.cluster().is_none();
+                node.hear_id(envelope.cluster, epoch + 1_000_000);
                 node.with_replica(|replica| {
-                    if is_id_new && let Some(id) = envelope.cluster {
-                        replica.set_founding(Founding::Founded(id));
-                        if replica.is_blank() {
-                            replica.lose_memory(epoch + 1_000_000);
-                        }
-                    }
                     if let Some(request) = envelope.request {
                         replica.allow_admission(request.voter, request.incarnation);
                     }
                     replica.handle_message(envelope.from, envelope.message);
                 });
             }
+            Input::ClusterId(id) => node.hear_id(id, epoch + 1_000_000),
             Input::Request(request) => {
                 node.replica
                     .allow_admission(request.voter, request.incarnation);
@@ -178,19 +187,15 @@ impl ReplicaGroup {
                 node.replica.handle_timeout();
             }
             Input::RetryCommands => node.replica.retry_commands(),
+            Input::RepeatMessages => node.replica.repeat_messages(),
+            Input::Stand => _ = node.replica.stand_for_election(),
+            Input::HandBack => node.replica.hand_back_lead(0),
+            Input::Resume => node.replica.resume(Some(epoch)),
+            Input::Verified { has_resumed: false } => node.replica.resume(None),
+            Input::Verified { has_resumed: true } => node.replica.trust_memory(),
             Input::CatchUp => node.is_caught_up = true,
             Input::Delivering(to, is_running) => node.replica.set_receiving(to, is_running),
-            Input::Restart => {
-                let (disk, founding) = (std::mem::take(&mut node.disk), node.replica.founding());
-                let replica = if disk.is_empty() {
-                    // The process died in its first turn.
-                    Replica::new(voters, voter, node.replica.incarnation())
-                } else {
-                    Replica::restore(voters, voter, disk.clone())
-                };
-                node.restart(replica, disk);
-                node.replica.set_founding(founding);
-            }
+            Input::Restart => node.restart_from_disk(voters, voter),
             Input::Stale => {
                 let part = LogPart {
                     entries: vec![Entry::founding(99)],
@@ -232,18 +237,16 @@ impl ReplicaGroup {
         let mut nodes = std::mem::take(&mut self.nodes);
         nodes.append(&mut self.removed);
         for own in nodes.len()..voters {
-            nodes.push(Node::new(self.mode, Replica::new(voters, own, 0)));
+            let mut replica = Replica::new(voters, own, 0);
+            if nodes[0].replica.founding() != Founding::Never {
+                replica.set_founding(Founding::Proposing(own as u64 + 1));
+            }
+            nodes.push(Node::new(self.mode, replica));
         }
         self.removed = nodes.split_off(voters);
 
         for (own, node) in nodes.iter_mut().enumerate() {
-            let disk = std::mem::take(&mut node.disk);
-            let replica = if disk.is_empty() {
-                Replica::new(voters, own, 0)
-            } else {
-                Replica::restore(voters, own, disk.clone())
-            };
-            node.restart(replica, disk);
+            node.restart_from_disk(voters, own);
         }
         self.nodes = nodes;
     }
@@ -268,8 +271,37 @@ impl ReplicaGroup {
         }
     }
 
+    /// The replica with this index, if it has ever been on the list.
+    fn replica(&self, voter: usize) -> Option<&Replica<Command, State>> {
+        let node = self.nodes.iter().chain(&self.removed).nth(voter)?;
+        Some(&node.replica)
+    }
+
+    /// Whether a voter has yet to start, or to hear the ID of a cluster that needs one.
+    pub fn is_new(&self, voter: usize) -> bool {
+        self.replica(voter)
+            .is_none_or(|replica| matches!(replica.founding(), Founding::Proposing(_)))
+    }
+
+    /// Whether a voter counts, or did when it was removed.
     pub fn is_admitted(&self, voter: usize) -> bool {
-        self.nodes[voter].replica.durable().is_admitted(voter)
+        self.replica(voter).is_some_and(Replica::is_admitted)
+    }
+
+    /// The number of voters to go back to, if a voter says that the cluster cannot shrink. It may
+    /// only say so if the remaining voters that count are no majority of that many.
+    pub fn find_needed_voters(&self) -> Result<Option<usize>, Violation> {
+        let replicas = self.nodes.iter().map(|node| &node.replica);
+        let Some(needed) = replicas.filter_map(Replica::needed_voters).max() else {
+            return Ok(None);
+        };
+
+        let voters = self.nodes.len();
+        let admitted = (0..voters).filter(|&voter| self.is_admitted(voter));
+        if needed <= voters || is_majority(needed, admitted) {
+            return Err(format!("a voter needlessly asks for {needed} voters"));
+        }
+        Ok(Some(needed))
     }
 
     /// Checks the invariants that `voter`'s last step may have violated.
@@ -407,6 +439,7 @@ impl ReplicaGroup {
             node.state == first.state
                 && durable.commit == first.replica.durable().commit
                 && durable.commit == durable.log.end()
+                && durable.admitted == first.replica.durable().admitted
         };
         if !self.nodes.iter().all(is_complete) {
             return Err("all voters are silent, but the voters did not converge".to_owned());

@@ -459,6 +459,48 @@ fn voter_that_returns_to_the_list_is_not_admitted_again_and_again() {
     assert_eq!(leader.durable().log.end(), 1);
 }
 
+/// The journal of a cluster that took a snapshot with three voters, grew, and admitted voter 3.
+fn journal_with_an_added_voter() -> Vec<Record<u32, Vec<u32>>> {
+    let mut records = TestReplica::with_state(3, 0, 1, Vec::new()).snapshot_records();
+    let (voter, incarnation) = (3, 5);
+    records.extend([
+        Record::Incarnation { voter, incarnation },
+        Record::Entries(vec![Entry::Admission { voter, incarnation }]),
+        Record::Commit(2),
+    ]);
+    records
+}
+
+#[test]
+fn replay_keeps_admissions_of_voters_added_after_the_snapshot() {
+    let replica = TestReplica::restore(4, 0, journal_with_an_added_voter());
+    assert_eq!(replica.durable().admitted, [0, 0, 0, 5]);
+}
+
+#[test]
+fn removed_voter_is_still_admitted_when_it_returns() {
+    let mut shrunk = TestReplica::restore(3, 0, journal_with_an_added_voter());
+    assert!(shrunk.compact(2, Vec::new()));
+    let mut restarted = TestReplica::restore(3, 0, shrunk.snapshot_records());
+
+    let grown = TestReplica::restore(4, 0, restarted.snapshot_records());
+    assert_eq!(grown.durable().admitted, [0, 0, 0, 5]);
+    assert!(grown.durable().is_admitted(3));
+}
+
+/// Voter 1 may have the log, although voter 0 has no entry that says so.
+#[test]
+fn voter_without_its_memory_still_notices_a_shrink() {
+    let mut wiped = TestReplica::new(2, 0, 7);
+    let appended: Vec<_> = std::iter::from_fn(|| wiped.poll_record()).collect();
+    for journal in [appended, wiped.snapshot_records()] {
+        let mut alone = TestReplica::restore(1, 0, journal);
+        alone.end_turn();
+        assert!(!alone.is_leading());
+        assert_eq!(alone.needed_voters(), Some(2));
+    }
+}
+
 #[test]
 fn voter_ignores_terms_and_appends_from_another_node_list() {
     let append = Body::Append(LogPart {

@@ -130,9 +130,35 @@ impl Node {
         };
     }
 
+    /// Starts a new process with the same disk, as voter `own` of `voters`.
+    pub fn restart_from_disk(&mut self, voters: usize, own: usize) {
+        let (disk, founding) = (std::mem::take(&mut self.disk), self.replica.founding());
+        let replica = if disk.is_empty() {
+            // The process died in its first turn.
+            Replica::new(voters, own, self.replica.incarnation())
+        } else {
+            Replica::restore(voters, own, disk.clone())
+        };
+        self.restart(replica, disk);
+        self.replica.set_founding(founding);
+    }
+
     pub fn propose(&mut self, command: Command) {
         assert!(self.replica.propose(command));
         self.unanswered.push(command);
+    }
+
+    /// Adopts the cluster's ID, if it is news. A blank voter then starts a new `incarnation`.
+    pub fn hear_id(&mut self, id: Option<u64>, incarnation: u64) {
+        let (None, Some(id)) = (self.cluster(), id) else {
+            return;
+        };
+        self.with_replica(|replica| {
+            replica.set_founding(Founding::Founded(id));
+            if replica.is_blank() {
+                replica.lose_memory(incarnation);
+            }
+        });
     }
 
     /// Runs `act` on the replica, and resets the state machine if that costs it its memory.

@@ -9,6 +9,64 @@ use crate::test_size::full_or_reduced;
 /// The length of the faulty phase, in steps.
 const STEPS: usize = 250;
 
+/// Makes one of the moves that only a node makes, because it has a clock, links and data.
+fn make_node_move(
+    world: &mut World,
+    random: &mut Random,
+    voter: usize,
+    end: &str,
+) -> Result<(), Violation> {
+    const VERBS: [&str; 10] = [
+        "behind",
+        "catch-up",
+        "delivered",
+        "retry",
+        "repeat",
+        "stand",
+        "hand-back",
+        "trust",
+        "transfer",
+        "transferred",
+    ];
+
+    let verb = VERBS[random.below(VERBS.len())];
+    if !verb.starts_with("transfer") {
+        return world.step(&format!("{verb} {voter}{end}"));
+    }
+
+    let to = random.below(world.cluster.nodes.len());
+    if to == voter {
+        return Ok(());
+    }
+    world.step(&format!("{verb} {voter} {to}{end}"))
+}
+
+/// Ends a restarted voter's first turn. A node first has its disk verified, unless it is alone.
+fn rejoin(
+    world: &mut World,
+    mode: Mode,
+    random: &mut Random,
+    voter: usize,
+    end: &str,
+) -> Result<(), Violation> {
+    let verb = if mode == Mode::Node && world.cluster.nodes.len() > 1 {
+        ["verified", "resume"][random.below(2)]
+    } else {
+        "end"
+    };
+    world.step(&format!("{verb} {voter}{end}"))
+}
+
+/// Whether the first `voters` voters have a majority that counts, even `without` one of them.
+fn has_majority_without(world: &World, voters: usize, without: usize) -> bool {
+    let cluster = &world.cluster;
+    let counts = |&voter: &usize| cluster.is_admitted(voter) && !cluster.is_new(voter);
+    is_majority(
+        voters,
+        (0..voters).filter(counts).filter(|voter| *voter != without),
+    )
+}
+
 /// Runs random steps. A majority keeps its memory unless `may_wipe_majority` is set.
 fn run(
     world: &mut World,
@@ -32,25 +90,23 @@ fn run(
     let mut may_lose_again = false;
     let mut is_cut = vec![false; voters * voters];
     let mut commands = 0;
-    let has_majority_without = |world: &World, without: usize| {
-        let admitted = (0..voters).filter(|&voter| world.cluster.is_admitted(voter));
-        is_majority(voters, admitted.filter(|voter| *voter != without))
-    };
     for _ in 0..STEPS {
         let voter = random.below(voters);
         let roll = random.below(100);
         let end = if random.chance(10) { " &" } else { "" };
-        if is_node && random.chance(6) {
-            let verb = ["behind", "catch-up", "delivered", "retry"][random.below(4)];
-            world.step(&format!("{verb} {voter}{end}"))?;
+        if is_node && random.chance(12) {
+            make_node_move(world, random, voter, end)?;
         } else if roll < fault_rate {
             match random.below(6) {
                 0 | 1 => {
                     let share = [0, 30, 60][random.below(3)];
                     is_cut.fill_with(|| random.chance(share));
                 }
-                2 => world.step(&format!("restart {voter}{end}"))?,
-                3 if may_wipe_majority || has_majority_without(world, voter) => {
+                2 => {
+                    world.step(&format!("restart {voter} &"))?;
+                    rejoin(world, mode, random, voter, end)?;
+                }
+                3 if may_wipe_majority || has_majority_without(world, voters, voter) => {
                     let is_set_back = may_wipe_majority && random.chance(30);
                     let verb = if is_set_back { "rewind" } else { "forget" };
                     may_lose_again |= is_set_back;
@@ -95,7 +151,7 @@ fn run(
         world.step(&format!("end {voter}"))?;
     }
     let away = random.below(voters);
-    if has_majority_without(world, away) && !may_lose_again {
+    if has_majority_without(world, voters, away) && !may_lose_again {
         world.settle(random, Some(away))?;
     }
     world.settle(random, None)
@@ -133,69 +189,107 @@ fn invariants_hold_under_random_faults_in_the_public_mode() {
     run_all(Mode::Public, 0..full_or_reduced(2000, 40));
 }
 
-/// Repeatedly changes the node list while voters are cut off and restarted. No voter loses its
-/// memory, and new ones are never a majority.
-fn reconfigure_repeatedly(world: &mut World, random: &mut Random) -> Result<usize, Violation> {
-    let mut old = world.cluster.nodes.len();
-    let mut undecided = Vec::new();
+/// Repeatedly changes the node list while voters are cut off, restart and lose their memory. New
+/// voters are never a majority.
+fn reconfigure_repeatedly(
+    world: &mut World,
+    mode: Mode,
+    random: &mut Random,
+) -> Result<usize, Violation> {
+    // In a cluster with an ID, a voter learns from the others that it has lost its memory.
+    let has_id = mode == Mode::Node && random.chance(50);
+    let loss = if has_id { "wipe" } else { "forget" };
+    if has_id {
+        world.step("journals")?;
+    }
+
+    // The lists that the log may depend on.
+    let mut undecided = vec![world.cluster.nodes.len()];
     let mut commands = 0;
+    for voter in 0..world.cluster.nodes.len() {
+        world.step(&format!("end {voter}"))?;
+    }
+
     for _ in 0..6 {
-        let voters = world.cluster.nodes.len();
-        for voter in 0..voters {
-            world.step(&format!("end {voter}"))?;
-        }
         if random.chance(30) {
             world.settle(random, None)?;
-            undecided.clear();
+            undecided = vec![world.cluster.nodes.len()];
         }
-        undecided.push(voters);
-        let is_cut: Vec<bool> = (0..voters).map(|_| random.chance(30)).collect();
-        for _ in 0..random.below(80) {
-            let voter = random.below(voters);
-            match random.below(20) {
-                0 => world.step(&format!("restart {voter}"))?,
-                1 => world.step(&format!("compact {voter}"))?,
-                2 => world.step(&format!("rewrite {voter}"))?,
-                3 | 4 => {
-                    commands += 1;
-                    world.step(&format!("client {voter} {commands}"))?;
-                }
-                5 | 6 => world.step(&format!("timeout {voter}"))?,
-                _ if !world.in_flight.is_empty() => {
-                    let index = random.below(world.in_flight.len());
-                    let name = world.in_flight[index].clone();
-                    let (from, to) = World::endpoints(&name);
-                    if random.chance(90) {
-                        world.in_flight.swap_remove(index);
-                    }
-                    if !is_cut[from] && !is_cut[to] {
-                        world.step(&name)?;
-                    }
-                }
-                _ => {}
-            }
-        }
+        run_with_list(world, mode, random, &undecided, loss, &mut commands)?;
+
         let next = 1 + random.below(5);
-        let is_new_majority = is_majority(next, old..next);
+        let is_new_majority =
+            is_majority(next, (0..next).filter(|&voter| world.cluster.is_new(voter)));
         if !is_new_majority && undecided.iter().all(|former| next >= min_voters(*former)) {
-            old = old.max(next);
+            undecided.push(next);
             world.step(&format!("list {next}"))?;
+            for voter in 0..next {
+                rejoin(world, mode, random, voter, "")?;
+            }
         }
     }
     world.settle(random, None)
 }
 
+/// Runs random steps between two changes of the node list. A voter loses its memory, in the step
+/// `loss`, only if the others are a majority of all `undecided` lists. So no command may be lost.
+fn run_with_list(
+    world: &mut World,
+    mode: Mode,
+    random: &mut Random,
+    undecided: &[usize],
+    loss: &str,
+    commands: &mut usize,
+) -> Result<(), Violation> {
+    let voters = world.cluster.nodes.len();
+    let is_cut: Vec<bool> = (0..voters).map(|_| random.chance(30)).collect();
+    for _ in 0..random.below(100) {
+        let voter = random.below(voters);
+        let is_spare = |list: &usize| has_majority_without(world, *list, voter);
+        match random.below(25) {
+            0 => {
+                world.step(&format!("restart {voter} &"))?;
+                rejoin(world, mode, random, voter, "")?;
+            }
+            1 => world.step(&format!("compact {voter}"))?,
+            2 => world.step(&format!("rewrite {voter}"))?,
+            3 | 4 => {
+                *commands += 1;
+                world.step(&format!("client {voter} {commands}"))?;
+            }
+            5 | 6 => world.step(&format!("timeout {voter}"))?,
+            7 if mode == Mode::Node => make_node_move(world, random, voter, "")?,
+            8 if undecided.iter().all(is_spare) && random.chance(30) => {
+                world.step(&format!("{loss} {voter}"))?;
+            }
+            _ if !world.in_flight.is_empty() => {
+                let index = random.below(world.in_flight.len());
+                let name = world.in_flight[index].clone();
+                let (from, to) = World::endpoints(&name);
+                if random.chance(90) {
+                    world.in_flight.swap_remove(index);
+                }
+                if !is_cut[from] && !is_cut[to] {
+                    world.step(&name)?;
+                }
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn invariants_hold_across_node_list_changes() {
-    for seed in 0..2000 {
-        let mode = if seed < 1800 {
-            Mode::Node
-        } else {
+    for seed in seeds(full_or_reduced("0-10000", "0-2000")) {
+        let mode = if seed % 10 == 9 {
             Mode::Public
+        } else {
+            Mode::Node
         };
-        let mut world = World::new(mode, 1 + seed as usize % 5);
-        if let Err(violation) = reconfigure_repeatedly(&mut world, &mut Random::new(seed)) {
+        let mut world = World::new(mode, 1 + seed as usize / 10 % 5);
+        if let Err(violation) = reconfigure_repeatedly(&mut world, mode, &mut Random::new(seed)) {
             panic!(
                 "seed {seed}: {violation}\nafter the steps: {}",
                 world.steps.join(", ")
@@ -204,12 +298,19 @@ fn invariants_hold_across_node_list_changes() {
     }
 }
 
-/// `SEEDS=1000-20000 cargo test consensus::tests::random -- --ignored --nocapture`
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn invariants_hold_under_many_random_faults() {
-    let default = full_or_reduced("1000-20000", "1000-1200");
+    run_all(
+        Mode::Node,
+        seeds(full_or_reduced("1000-20000", "1000-1200")),
+    );
+}
+
+/// The seeds to run: `default`, or those in the environment, as in
+/// `SEEDS=1000-20000 cargo test consensus::tests::random -- --ignored --nocapture`.
+fn seeds(default: &str) -> std::ops::Range<u64> {
     let seeds = std::env::var("SEEDS").unwrap_or(default.to_owned());
     let (first, last) = seeds.split_once('-').unwrap();
-    run_all(Mode::Node, first.parse().unwrap()..last.parse().unwrap());
+    first.parse().unwrap()..last.parse().unwrap()
 }

@@ -456,6 +456,17 @@ fn unanimity_cannot_replace_a_majority_of_the_old_voters() {
     );
 }
 
+/// Voters 1 and 2 commit `a`. Voter 1 loses its memory, and voter 2 is removed with the last copy.
+#[test]
+fn voter_without_its_memory_cannot_speak_for_a_removed_one() {
+    play(
+        3,
+        "end 0, client 1 a, timeout 1 2, 1>2 NewTerm, 2>1 Vote, 1>2 Append, 2>1 Ack, answered 1 a,
+        forget 1, list 2, client 0 b, 0>1 NewTerm, 1>0 NewTerm, 0>1 NewTerm, 1>0 Vote, 0>1 Append,
+        1>0 Ack, waiting 0 b",
+    );
+}
+
 /// Voter 0 leads a two-voter cluster but commits nothing. With five voters, 1, 2 and 4 commit `a`
 /// and `b`. With four, voter 2 reports its commit index before voting.
 #[test]
@@ -503,5 +514,21 @@ fn vote_for_a_forgotten_term_elects_nobody() {
             !replica.is_leading(),
             "with the clock at {clock}, the voter should not lead"
         );
+    }
+}
+
+/// Every vote in the first voter's election would repeat the uncommitted command.
+#[test]
+fn leader_does_not_hand_back_while_large_entries_are_uncommitted() {
+    for (command, leader) in [("b", 0), ("B", 1)] {
+        let mut world = World::new(Mode::Node, 3);
+        let steps = format!(
+            "client 1 a, timeout 1 2, 1>0 NewTerm, 0>1 Vote, 1>0 Append, 0>1 Ack, \
+             client 1 {command}, hand-back 1"
+        );
+        for step in steps.split(", ") {
+            world.step(step).unwrap();
+        }
+        assert_eq!(world.cluster.nodes[1].replica.leader(), leader);
     }
 }

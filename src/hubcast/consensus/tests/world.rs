@@ -10,12 +10,18 @@
 //! | `timeout 1`, `timeout 1 4` | voter 1's timer expires once, or four times |
 //! | `delivered 1` | voter 1's timer expires while its caller takes its commands for delivered |
 //! | `retry 1` | voter 1's caller has its commands retransmitted |
+//! | `repeat 1` | voter 1's caller has all unanswered messages retransmitted |
+//! | `stand 1`, `hand-back 1` | voter 1 runs for election, or returns the lead to voter 0 |
+//! | `transfer 1 2`, `transferred 1 2` | a slow delivery from voter 1 to voter 2 starts, or ends |
 //! | `behind 1`, `catch-up 1` | voter 1's caller lacks data, even after a restart, or gets it |
 //! | `restart 1`, `forget 1` | voter 1 restarts with its disk, or without it |
+//! | `verified 1` | all voters verify the disk with which voter 1 has just restarted |
+//! | `resume 1`, `trust 1` | only a majority does; the rest do so later |
 //! | `wipe 1` | voter 1 restarts without its disk, and does not know that it had one |
 //! | `rewind 1` | voter 1 restarts without its disk, and with its clock set back |
 //! | `copy 1`, `restore 1` | voter 1's disk is copied; it restarts from the copy, or an empty disk |
 //! | `journals` | the voters found a cluster, as nodes with journals do |
+//! | `hear-id 1` | voter 1 hears the cluster's ID, if there is one, from outside the log |
 //! | `stale 1` | voter 1 restarts with a disk from an earlier cluster that had no ID yet |
 //! | `compact 1`, `rewrite 1` | voter 1's caller takes a snapshot, or compacts its journal |
 //! | `end 1` | voter 1's turn ends with no input |
@@ -28,7 +34,7 @@ use std::collections::BTreeMap;
 
 use super::super::{Body, Record};
 use super::cluster::{Input, ReplicaGroup, Violation};
-use super::node::{Command, Envelope, LARGE, Mode, State};
+use super::node::{Command, Envelope, LARGE, Mode, Node, State};
 pub use crate::test_random::Random;
 
 pub struct World {
@@ -112,12 +118,21 @@ impl World {
             }
             "delivered" => Input::TimeoutAfterDelivery,
             "retry" => Input::RetryCommands,
+            "hear-id" => Input::ClusterId(self.cluster.nodes.iter().find_map(Node::cluster)),
+            "repeat" => Input::RepeatMessages,
+            "stand" => Input::Stand,
+            "hand-back" => Input::HandBack,
+            "transfer" => Input::Delivering(command.unwrap() as usize, true),
+            "transferred" => Input::Delivering(command.unwrap() as usize, false),
             "behind" => {
                 self.cluster.nodes[voter].is_caught_up = false;
                 return Ok(());
             }
             "catch-up" => Input::CatchUp,
             "restart" => Input::Restart,
+            "verified" => Input::Verified { has_resumed: false },
+            "resume" => Input::Resume,
+            "trust" => Input::Verified { has_resumed: true },
             "forget" => Input::Forget,
             "wipe" => Input::Wipe,
             "rewind" => Input::Rewind,
@@ -208,11 +223,22 @@ impl World {
     /// Runs without faults until everything is committed everywhere and the network is quiet. If a
     /// voter is `away`, runs until the others agree and have nothing pending. Returns the number of
     /// timeout rounds needed.
+    ///
+    /// If a voter says that the cluster cannot shrink, this goes back to the list that it names.
     pub fn settle(&mut self, random: &mut Random, away: Option<usize>) -> Result<usize, Violation> {
         let voters = self.cluster.nodes.len();
         for voter in 0..voters {
             if !self.cluster.nodes[voter].is_caught_up {
                 self.step(&format!("catch-up {voter}"))?;
+            }
+            // A node's links tell it the cluster's ID, even if the log is idle.
+            if self.cluster.is_new(voter) {
+                self.step(&format!("hear-id {voter}"))?;
+            }
+            for to in 0..voters {
+                if self.cluster.nodes[voter].replica.is_receiving(to) {
+                    self.step(&format!("transferred {voter} {to}"))?;
+                }
             }
         }
 
@@ -230,6 +256,11 @@ impl World {
                     return Err("the messages do not end".to_owned());
                 }
             }
+            if let Some(needed) = self.cluster.find_needed_voters()? {
+                self.step(&format!("list {needed}"))?;
+                return self.settle(random, away);
+            }
+
             let present = (0..voters).filter(|voter| away != Some(*voter));
             let nodes = &self.cluster.nodes;
             let mut waiting: Vec<usize> = present

@@ -140,6 +140,67 @@ fn rolling_shrink_loses_no_acknowledged_write() {
     }
 }
 
+/// Writes "xx" while the `absent` voters are cut off. Then voter `lost` loses its disk, and the
+/// list shrinks. Checks that the cluster refuses and says why, and returns all journals.
+fn block_shrink(nodes: usize, absent: &[usize], lost: usize, shrunk: usize) -> Vec<Vec<u8>> {
+    let mut network = founded(Name::TxnListAppend, nodes);
+    absent.iter().for_each(|&node| network.isolate(node));
+    assert!(network.write_patiently(lost, 2));
+    let mut journals: Vec<_> = (0..nodes).map(|node| network.journal(node)).collect();
+    journals[lost].clear();
+
+    let mut network = start(Name::TxnListAppend, 2, &journals[..shrunk]);
+    network.run(ms(10_000));
+    let expected = ClusterError::ShrinkBlocked { voters: nodes };
+    for (node, journal) in journals[..shrunk].iter_mut().enumerate() {
+        read(&mut network, node).assert_contains(&expected.reason());
+        assert!(!notices(&mut network, node).contains(&"admitted".to_owned()));
+        *journal = network.journal(node);
+    }
+
+    let error = network.nodes[0].poll_cluster_error().unwrap();
+    let start = "level=error event=shrink-blocked reason=";
+    error.to_string().assert_starts_with(start);
+    network.run(ms(10_000));
+    assert_eq!(network.nodes[0].poll_cluster_error(), None, "only once");
+    journals
+}
+
+#[test]
+fn shrink_after_a_lost_disk_is_refused_until_the_old_list_is_back() {
+    let cases: [(_, &[_], _, _); _] = [
+        (3, &[0], 1, 2),
+        (3, &[1], 0, 2),
+        (4, &[0], 1, 2),
+        (4, &[1, 2], 0, 3),
+        (5, &[0, 1], 2, 3),
+    ];
+    for (nodes, absent, lost, shrunk) in cases {
+        println!("from {nodes} to {shrunk} nodes, without n{lost}'s disk");
+        let journals = block_shrink(nodes, absent, lost, shrunk);
+
+        let mut network = start(Name::TxnListAppend, 3, &journals);
+        network.run(ms(5000));
+        for node in 0..nodes {
+            assert!(notices(&mut network, node).contains(&"admitted".to_owned()));
+        }
+
+        let journals: Vec<_> = (0..shrunk).map(|node| network.journal(node)).collect();
+        let mut network = start(Name::TxnListAppend, 4, &journals);
+        read(&mut network, 0).assert_contains(r#"["x","xx"]"#);
+    }
+}
+
+#[test]
+fn blocked_cluster_serves_what_is_left_if_the_removed_disk_is_gone_too() {
+    let mut journals = block_shrink(3, &[0], 1, 2);
+    journals[2].clear();
+
+    let mut network = start(Name::TxnListAppend, 3, &journals);
+    network.run(ms(5000));
+    read(&mut network, 0).assert_contains(r#"["x"]"#);
+}
+
 #[test]
 fn idle_log_does_not_grow_after_resizes() {
     let mut journals = run_cluster(Name::LinKv, 1, 3, 1);

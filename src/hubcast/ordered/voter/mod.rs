@@ -38,7 +38,7 @@ use std::time::Duration;
 use super::VOTERS;
 use super::transport::Pong;
 use super::wire::{Letter, Packet};
-use crate::cluster::{ClusterId, Status};
+use crate::cluster::{ClusterError, ClusterId, Status};
 use crate::consensus::{Committed, Founding, Message, Record, Replica};
 use crate::item::{Item, NodeInfo};
 use crate::limits::{Limit, Limits};
@@ -217,6 +217,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             commit: durable.commit,
             is_admitted: replica.is_admitted(),
             is_caught_up: has_joined && self.is_caught_up,
+            needed_voters: replica.needed_voters(),
         })
     }
 
@@ -420,6 +421,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Describes what is blocking a commit, for error messages.
     pub fn describe_missing(&self) -> String {
+        if let Some(voters) = self.replica().and_then(Replica::needed_voters) {
+            return ClusterError::ShrinkBlocked { voters }.reason();
+        }
+
         match &self.stage {
             Stage::New | Stage::Joining(_) => "the other voters have not replied".into(),
             // If the voter has heard from nobody, the leader is not the only one missing.

@@ -188,14 +188,12 @@ fn wiped_voter_gets_the_log_and_is_readmitted() {
     voters[1].propose(ms(2000), 8);
     let stored = run(&mut voters, 2000..9000);
     assert_eq!(committed(&mut voters[1]), [7, 8]);
-    let loss = [
-        Record::Incarnation {
-            voter: 1,
-            incarnation: 20,
-        },
-        Record::MemoryLoss,
-    ];
-    assert_eq!(stored[1][..2], loss);
+    let incarnation = Record::Incarnation {
+        voter: 1,
+        incarnation: 20,
+    };
+    assert_eq!(stored[1][0], incarnation);
+    assert!(stored[1].contains(&Record::MemoryLoss));
     let admission = Entry::Admission {
         voter: 1,
         incarnation: 20,
@@ -344,6 +342,22 @@ fn voter_in_a_transfer_does_not_support_an_election() {
             voters[1].handle_pong(now, Pong { is_busy, ..pong });
         }
         assert_eq!(replica(&voters[1]).durable().term, term);
+    }
+}
+
+/// Its terms could not succeed, and would keep deposing those that can.
+#[test]
+fn voter_without_its_memory_begins_a_term_only_if_everyone_replies() {
+    for (replying, has_begun) in [(&[2][..], false), (&[0, 2], true)] {
+        let mut wiped = voter(1, 20, Vec::new());
+        tell_id(&mut wiped);
+        for now in (0..5000).step_by(100).map(ms) {
+            wiped.end_turn(now);
+            for &from in replying {
+                wiped.handle_pong(now, pong(from, now));
+            }
+        }
+        assert_eq!(replica(&wiped).durable().term > 0, has_begun);
     }
 }
 
