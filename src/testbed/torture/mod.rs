@@ -34,7 +34,7 @@
 //! | early compaction | a node compacts its journal after any turn |
 //! | old copies | some or all voters restart from older copies of their journals. Or all nodes stop, and one comes back without its journal |
 //! | replaced disks | during other faults, voters lose their journals in turn, as far as the manual allows. Nothing may be lost |
-//! | resizes | the node list grows and shrinks, with all nodes stopped or one at a time. Nothing may be lost |
+//! | resizes | the node list grows and shrinks, with all nodes stopped or one at a time. A voter may lose its disk meanwhile; if that blocks a shrink, the old list comes back. Nothing may be lost |
 //! | rolling restarts | once the cluster is quiet, nodes restart one by one with no state. Nothing may be lost |
 //!
 //! **Load:** single requests and bursts. Half of the runs test `broadcast`, with dense, sparse,
@@ -192,6 +192,19 @@ mod tests {
         ] {
             assert!(total[event] > 0, "expected {event:?} in at least one run");
         }
+    }
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn some_run_blocks_a_shrink_and_loses_nothing() {
+        let plans = (0..).map(|seed| Plan::draw_for(Some(Name::LinKv), seed));
+        let mut plans = plans.filter(|plan| !plan.resizes.is_empty()).take(300);
+        let is_blocked = |plan: Plan| {
+            let statistics =
+                run(&plan).unwrap_or_else(|text| panic!("the run failed: {text}\n{plan}"));
+            statistics[Counter::BlockedShrinks] > 0
+        };
+        assert!(plans.any(is_blocked), "some run should block a shrink");
     }
 
     #[test]

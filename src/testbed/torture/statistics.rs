@@ -57,6 +57,7 @@ counters! {
     ResolvedConflicts "conflicts without a majority, resolved by an operator"
     ReplacedDisks "disks replaced during faults"
     Resizes "changes of the node list"
+    BlockedShrinks "shrinks blocked by a lost disk, and undone by an operator"
     RollingRestarts "restarts with no state while all other nodes were idle"
     ClocksSetBack "clocks set back"
     RaisedEpochs "epochs raised because a neighbour had seen a later one"

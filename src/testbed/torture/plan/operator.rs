@@ -129,6 +129,12 @@ impl Plan {
             }
             _ => self.draw_replacements(rng),
         }
+
+        for resize in self.resizes.clone() {
+            if rng.chance(0.5) {
+                self.draw_lost_disk(&resize, rng);
+            }
+        }
     }
 
     /// Removes the kills that outlast the healing, and makes the others leave the journals alone.
@@ -200,6 +206,35 @@ impl Plan {
             }
         }
         outages.into_values().collect()
+    }
+
+    /// Makes a voter that stays on the list lose its disk, while the resize has it stopped or just
+    /// after. The other voters that stay are often cut off before, so that it takes their only copy
+    /// of some writes with it.
+    fn draw_lost_disk(&mut self, resize: &Resize, rng: &mut Rng) {
+        let voters = resize.nodes.min(MAX_VOTERS);
+        let voter = rng.below(voters as u64) as usize;
+
+        let Outage { stop, restart } = resize.outages[voter];
+        let start = pick(rng, &[stop, stop, restart]) + draw_ms(rng, 1, 300);
+        let end = start + draw_ms(rng, 1, 500);
+        if end > self.heal {
+            return;
+        }
+        let kill = Kill {
+            nodes: vec![voter],
+            is_journal_lost: true,
+            is_planned: true,
+            ..Kill::default()
+        };
+        self.add_kill(start, end, kill);
+
+        let lead = draw_ms(rng, 2000, 6000).min(resize.start() - Instant::ZERO);
+        for other in (0..voters).filter(|other| *other != voter) {
+            if rng.chance(0.7) {
+                self.add_isolation(other, resize.start() - lead, resize.end());
+            }
+        }
     }
 
     /// Replaces disks in turn. Meanwhile the voters are often restarted or cut off, so that a new

@@ -111,7 +111,7 @@ impl Run<'_> {
         !self.plan.has_large_state || self.has_several_clusters()
     }
 
-    /// Counts what a node has reported about meeting another cluster or discarding its log.
+    /// Records what a node has reported about another cluster, a discarded log or a blocked shrink.
     fn record_cluster_error(&mut self, index: usize) {
         match self.cluster.poll_cluster_error(index) {
             Some(ClusterError::SetAside { .. }) => {
@@ -119,6 +119,7 @@ impl Run<'_> {
                 self.last_change = self.cluster.now();
             }
             Some(ClusterError::Discarded { .. }) => self.statistics[Counter::DiscardedLogs] += 1,
+            Some(ClusterError::ShrinkBlocked { voters }) => self.needed_voters = Some(voters),
             Some(_) => self.statistics[Counter::Conflicts] += 1,
             None => {}
         }

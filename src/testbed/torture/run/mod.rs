@@ -140,6 +140,8 @@ struct Run<'a> {
     lists: Vec<usize>,
     /// The length of each node's previous list, whose messages may still be in flight.
     former_lists: Vec<Option<usize>>,
+    /// The number of voters that a node has just told the operator to go back to.
+    needed_voters: Option<usize>,
     /// Journal copies, by node and time.
     copies: BTreeMap<(usize, Instant), Vec<u8>>,
     /// The ID of the earlier cluster, once nodes have restarted with its journals.
@@ -305,6 +307,7 @@ impl<'a> Run<'a> {
             size,
             lists: vec![size; plan.nodes],
             former_lists: vec![None; plan.nodes],
+            needed_voters: None,
             copies: BTreeMap::new(),
             stale_id: None,
             epochs: vec![plan.config.epoch; plan.nodes],
@@ -361,6 +364,10 @@ impl<'a> Run<'a> {
             self.check_quiet_deadline(&mut recovery, next_step)?;
 
             self.take_step()?;
+            let has_gone_back = self.undo_blocked_shrink()?;
+            if has_gone_back {
+                recovery = self.create_recovery();
+            }
             // A steady run looks for convergence only in its audits.
             if self.is_healed && !self.plan.is_steady() {
                 self.note_convergence(&mut recovery);

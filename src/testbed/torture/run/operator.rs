@@ -12,19 +12,17 @@ use crate::torture::statistics::Counter;
 use crate::torture::violation::Violation;
 
 impl Run<'_> {
-    /// Whether a node's disk may be replaced: no resize is in progress, and the other voters that
-    /// count are a majority.
+    /// Whether a node's disk may be replaced: the other voters that count are a majority. During a
+    /// resize, that must hold for every list that a node has or that its log depends on.
     pub(super) fn may_replace_disk(&self, node: usize) -> bool {
-        let voters = self.size.min(MAX_VOTERS);
-        let is_resized = |voter| {
-            let claim = self.claim(voter);
-            claim.is_none_or(|claim| claim.lists.iter().eq([&voters]))
-        };
+        let claims = (0..self.size).filter_map(|voter| self.claim(voter));
+        let mut lists = claims
+            .flat_map(|claim| claim.lists)
+            .chain(self.lists.iter().copied())
+            .chain([self.size]);
+
         let counts = |&voter: &usize| voter != node && self.invariants.is_counting(voter);
-        node < self.size
-            && self.lists.iter().all(|list| *list == self.size)
-            && (0..voters).all(is_resized)
-            && is_majority(voters, counts)
+        node < self.size && lists.all(|list| is_majority(list.min(MAX_VOTERS), counts))
     }
 
     /// Whether a node is on the node list that it was last given. If not, it stays down.
@@ -56,6 +54,29 @@ impl Run<'_> {
             self.cluster.schedule(outage.stop, Planned::Stop(node));
             self.cluster.schedule(outage.restart, Planned::Relist(node));
         }
+    }
+
+    /// Restarts all nodes with the old list if one has reported that the cluster cannot shrink, and
+    /// times the recovery from then on. Returns whether it did so.
+    ///
+    /// A report without cause is ignored, so that the run fails for lack of progress.
+    pub(super) fn undo_blocked_shrink(&mut self) -> Result<bool, Violation> {
+        let Some(voters) = self.needed_voters.take() else {
+            return Ok(false);
+        };
+        let counts = |&voter: &usize| voter < self.size && self.invariants.is_counting(voter);
+        if voters <= self.size || is_majority(voters, counts) {
+            return Ok(false);
+        }
+
+        self.statistics[Counter::BlockedShrinks] += 1;
+        self.size = voters;
+        self.invariants.handle_resize(self.size);
+        (0..self.plan.nodes).for_each(|node| self.stop(node));
+        (0..self.plan.nodes).try_for_each(|node| self.relist(node))?;
+
+        self.recovery_start = self.recovery_start.max(self.cluster.now());
+        Ok(true)
     }
 
     pub(super) fn stop(&mut self, node: usize) {
