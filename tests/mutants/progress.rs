@@ -226,7 +226,7 @@ pub const RACES: &[Patch] = &[
     },
 ];
 
-/// Bugs that only rare torture runs expose. The recorded seeds must catch them.
+/// Bugs that torture runs expose too rarely to rely on, so each has a test of its own.
 pub const LIVELOCKS: &[Patch] = &[
     Patch {
         name: "a voter without its memory counts its own pre-vote",
@@ -245,5 +245,17 @@ pub const LIVELOCKS: &[Patch] = &[
         file: "src/hubcast/node/cluster.rs",
         right: "                self.run_workload(now);\n",
         wrong: "",
+    },
+    Patch {
+        name: "handing back the lead repeats large entries",
+        file: "src/hubcast/consensus/election.rs",
+        right: " && !self.is_long(self.durable.commit)",
+        wrong: "",
+    },
+    Patch {
+        name: "a request that expires at the last instant gets no error",
+        file: "src/hubcast/ordered/requests.rs",
+        right: "effects.now <= request.created + self.patience",
+        wrong: "effects.now < request.created + self.patience",
     },
 ];

@@ -374,6 +374,20 @@ mod tests {
         assert_eq!(String::from_utf8(out), Ok(expected));
     }
 
+    /// The node first hears from a neighbour, and guesses the round trip, as the request expires.
+    #[test]
+    fn error_is_still_sent_in_the_last_instant_of_a_clients_patience() {
+        let json = Json::parse(br#"{"src":"c1","dest":"n0","body":{"msg_id":1}}"#).unwrap();
+        let mut requests = Requests::<()>::default();
+        requests.insert(Instant::ZERO, 1, &Message::read(&json).unwrap(), 10, None);
+        requests.set_client_timeout(DEFAULT_TIMEOUT, (DEFAULT_TIMEOUT - MAX_WAIT) * 2);
+
+        let mut out = Vec::new();
+        let mut effects = Effects::<()>::new(Instant::ZERO + MAX_WAIT, "n0", &mut out);
+        requests.expire(&mut effects, String::new);
+        assert!(!out.is_empty(), "the client should get an error");
+    }
+
     #[test]
     fn result_after_the_deadline_corrects_a_stale_round_trip() {
         let json = Json::parse(br#"{"src":"c1","dest":"n5","body":{"msg_id":1}}"#).unwrap();

@@ -97,84 +97,10 @@ mod tests {
         }
     }
 
-    /// The first seed sends commands to a leader with no log, which must not block an election. The
-    /// second sends digests on backup links, which must not make the hub look dead. The third has
-    /// a route that drops every part of a transfer, which must move to another.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn large_messages_cause_no_livelock() {
-        for seed in [68_001_093, 68_001_755, 68_003_542] {
-            assert_eq!(run(&Plan::draw(seed)).map(|_| ()), Ok(()), "seed {seed}");
-        }
-    }
-
-    /// In this run, three of every four writes arrive while the previous batch is in flight.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn waiting_for_a_batch_is_not_mistaken_for_a_detour() {
-        assert_eq!(run(&Plan::draw(1581)).map(|_| ()), Ok(()));
-    }
-
-    /// A returning voter's commands congest the leader, and then the candidate.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn transfers_cause_no_series_of_elections() {
-        assert_eq!(run(&Plan::draw(8_400_361)).map(|_| ()), Ok(()));
-    }
-
-    /// In this run, the only node of another cluster is restored from a copy without an ID.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_node_serves_again_after_a_conflict_has_vanished() {
-        assert_eq!(run(&Plan::draw(9_001_783)).map(|_| ()), Ok(()));
-    }
-
-    /// In this run, the first voter has caught up while large entries are uncommitted.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn handing_back_does_not_repeat_large_entries() {
-        let plan = Plan::draw_for(Some(Name::LinKv), 5006);
-        assert_eq!(run(&plan).map(|_| ()), Ok(()));
-    }
-
-    /// In this run, a voter catches up while its own commands are still on their way to the leader.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_delayed_ack_does_not_repeat_the_log() {
-        assert_eq!(run(&Plan::draw(702_615)).map(|_| ()), Ok(()));
-    }
-
-    /// In the first run, a leader loses its disk and stands for its own term again. In the second,
-    /// a new disk first hears from a neighbour just before a request expires.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_new_disk_does_not_repeat_its_predecessors_role() {
-        for seed in [8_102_718, 8_106_548] {
-            let plan = Plan::draw_with_journal_faults(None, seed);
-            assert_eq!(run(&plan).map(|_| ()), Ok(()), "seed {seed}");
-        }
-    }
-
-    /// In this run, a node without a journal changes clusters.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_node_does_not_repeat_a_past_timer() {
-        assert_eq!(run(&Plan::draw(8_401_255)).map(|_| ()), Ok(()));
-    }
-
-    /// With two voters, the first is normally a majority on its own. In this run it has lost its
-    /// memory, and a round trip outlasts its timeouts.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn hopeless_candidate_causes_no_livelock() {
-        assert_eq!(run(&Plan::draw(68_020_847)).map(|_| ()), Ok(()));
-    }
-
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn runs_with_wipes_and_stale_journals_pass() {
         let mut total = Statistics::default();
-        // In run 291, a journal with no ID refers to incarnations from its old cluster.
         for seed in 200..300 {
             let plan = Plan::draw_with_journal_faults(None, seed);
             let statistics = run(&plan).unwrap_or_else(|text| {

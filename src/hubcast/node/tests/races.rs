@@ -64,3 +64,31 @@ fn a_voter_without_a_cluster_id_drops_its_predecessors_packets() {
     assert!(replies_to_greeting(0), "0 names no incarnation");
     assert!(!replies_to_greeting(EPOCH - 1));
 }
+
+/// A node without a journal rebuilds its workload at the very end of the turn.
+#[test]
+fn a_change_of_clusters_leaves_no_timer_in_the_past() {
+    let mut node = build_node(Config {
+        workload: Name::LinKv,
+        epoch: 20,
+        ..Config::default()
+    });
+    let init = r#""type":"init","node_id":"n1","node_ids":["n0","n1","n2"]"#;
+    node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
+
+    // The node adopts the first ID. The second starts a census, and wins it.
+    for (millis, id) in [(10, 1), (20, 2), (30, 2)] {
+        let census = format!(
+            r#""type":"census","cluster":"{id:012}","lists":[3],"vote":true,"asks":1,"answers":20000"#
+        );
+        for voter in ["n0", "n2"] {
+            node.handle_line(ms(millis), line(voter, "n1", &census).as_bytes());
+        }
+        node.end_turn(ms(millis));
+        while node.poll_transmit(&mut Vec::new()) {}
+    }
+
+    let error = node.poll_cluster_error().unwrap().to_string();
+    assert!(error.contains("event=cluster-changed"), "{error}");
+    assert!(node.poll_timeout().unwrap() > ms(30));
+}

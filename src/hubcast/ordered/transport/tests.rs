@@ -185,6 +185,26 @@ fn a_part_with_commands_is_not_progress() {
     assert!(arrival.is_none(), "expected no progress, got {arrival:?}");
 }
 
+/// An outdated ack would make the leader repeat the entries that have arrived meanwhile.
+#[test]
+fn ack_is_updated_while_its_commands_are_in_transfer() {
+    let (mut sender, mut receiver) = (transport(1), transport(0));
+    sender.send(NOW, 0, long_letter(18), false);
+    assert!(deliver(&mut receiver, &sender.take_outbox()).is_empty());
+
+    sender.retain_transfers(|_| true, 7);
+    let mut letters = Vec::new();
+    for _ in 0..5 {
+        deliver(&mut sender, &receiver.take_outbox());
+        letters.extend(deliver(&mut receiver, &sender.take_outbox()));
+    }
+
+    let [Letter::<M>::Log(message)] = &letters[..] else {
+        panic!("expected one message, got {letters:?}");
+    };
+    assert!(matches!(message.body, Body::Ack { end: 7, .. }));
+}
+
 /// Reads do not trigger compaction on a busy sender, since that would invalidate the transfer.
 #[test]
 fn sender_stays_busy_until_the_log_transfer_stalls() {

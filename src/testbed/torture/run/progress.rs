@@ -40,6 +40,27 @@ struct Latencies {
     median: Duration,
 }
 
+impl Latencies {
+    /// Returns `None` if there are no `latencies`.
+    fn new(mut latencies: Vec<Duration>) -> Option<Latencies> {
+        latencies.sort();
+        Some(Latencies {
+            fastest_tenth: *latencies.get(latencies.len() / TOLERANCE)?,
+            median: *latencies.get(latencies.len() / 2)?,
+        })
+    }
+
+    /// Whether these writes are so much slower than those `before` that they take a detour.
+    fn shows_detour(&self, before: &Latencies, plan: &Plan) -> bool {
+        // A detour would double the latency, so 1.5 times the earlier median still exposes one.
+        let limit = before.median * 3 / 2 + LATENCY_SLACK + plan.batching_time();
+        // A detour slows down even the fastest writes, so those must meet the limit. The median
+        // gets a round trip more, because a write may have to wait for the previous batch.
+        let round_trip = plan.max_latency() * 2;
+        self.fastest_tenth > limit || self.median > limit + round_trip
+    }
+}
+
 impl Progress<'_> {
     /// Checks that errors are timely, that the leader stays in office, and that every node serves
     /// before, during and after the fault. Overload or a slow network rules out the later checks.
@@ -220,12 +241,7 @@ impl Progress<'_> {
             return Ok(false);
         };
 
-        // A detour would double the latency, so 1.5 times the earlier median still exposes one.
-        let limit = before.median * 3 / 2 + LATENCY_SLACK + plan.batching_time();
-        // A detour slows down even the fastest writes, so those must meet the limit. The median
-        // gets a round trip more, because a write may have to wait for the previous batch.
-        let round_trip = plan.max_latency() * 2;
-        if after.fastest_tenth > limit || after.median > limit + round_trip {
+        if after.shows_detour(&before, plan) {
             return Err(Violation::LatencyNotRecovered {
                 node,
                 before: before.median,
@@ -238,14 +254,7 @@ impl Progress<'_> {
     /// Measures a node's writes during `period`. Returns `None` if none succeeded.
     fn measure_latencies(&self, node: usize, period: &Range<Instant>) -> Option<Latencies> {
         let writes = self.writes(node, period);
-        let mut latencies: Vec<Duration> =
-            writes.into_iter().filter_map(Exchange::latency).collect();
-        latencies.sort();
-
-        Some(Latencies {
-            fastest_tenth: *latencies.get(latencies.len() / TOLERANCE)?,
-            median: *latencies.get(latencies.len() / 2)?,
-        })
+        Latencies::new(writes.into_iter().filter_map(Exchange::latency).collect())
     }
 
     /// Checks that no error reaches a client after its timeout, which would make Maelstrom stop
@@ -326,6 +335,20 @@ fn must_be_served(plan: &Plan, effect: &FaultEffect, node: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn waiting_for_a_batch_is_not_mistaken_for_a_detour() {
+        let mut plan = Plan::default();
+        plan.config.workload = Name::LinKv;
+        plan.network.latency = Duration::from_millis(100);
+        plan.network.latency_dist = Distribution::Constant;
+        let measure = |millis: [u64; 4]| Latencies::new(millis.map(Duration::from_millis).into());
+        let before = measure([200; 4]).unwrap();
+
+        let shows_detour = |millis| measure(millis).unwrap().shows_detour(&before, &plan);
+        assert!(!shows_detour([200, 390, 390, 390]));
+        assert!(shows_detour([400; 4]));
+    }
 
     #[test]
     fn a_node_must_serve_if_it_reaches_a_voter_with_a_majority() {
