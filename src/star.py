@@ -11,6 +11,7 @@ The values from one node to another form a numbered stream, as in TCP. Nodes sen
 If a message is dropped, the next one supersedes it, so nobody needs to notice.
 A value is any JSON, and a long backlog travels 1 MiB at a time. Every delta resends all
 unacknowledged values, so the bytes sent grow with the square of the rate of new values.
+A restarted node comes back empty, and can lose later values too or retransmit them forever.
 """
 import json
 import os
@@ -38,6 +39,7 @@ class Link:
     def __init__(self):
         self.acked = 0            # how many of our values it has acknowledged
         self.unacked = []         # the values after those, each kept until it is acknowledged
+        self.sent = 0             # how many of our values we have sent at least once
         self.received = 0         # how many values we have received from it: our ack
         self.send_at = NEVER      # when to send the unacknowledged values
         self.ack_at = NEVER       # when to send our ack if it cannot piggyback
@@ -85,7 +87,7 @@ def handle_delta(sender, offset, values, ack):
     texts = [encode(value) for value in values if type(value) is not bytes or value not in seen]
 
     # A lower ack was delayed. A higher one was meant for an earlier run of this node.
-    if link.acked < ack <= link.acked + len(link.unacked):
+    if link.acked < ack <= link.sent:
         del link.unacked[:ack - link.acked]
         link.acked = ack
         if link.has_backlog:
@@ -150,6 +152,7 @@ def end_turn():
             values = link.next_values()
             send(me, name, type="delta", offset=link.acked, values=join(values), ack=link.received)
 
+            link.sent = link.acked + len(values)
             link.has_backlog = len(values) < len(link.unacked)
             link.send_at = clock() + RETRANSMIT_AFTER if values else NEVER
             link.ack_at = NEVER

@@ -29,7 +29,8 @@
 //!   square of the rate of new values (chapter 6).
 //! - It never gives up on a neighbour. An unreachable one gets the same values forever (chapter 6).
 //! - Values stop spreading while the hub is cut off (chapter 7).
-//! - A restarted node comes back empty, and its neighbours do not notice (chapter 8).
+//! - A restarted node comes back empty, and its neighbours do not notice (chapter 8). They still
+//!   acknowledge its old stream, so it can lose later values too, or retransmit them forever.
 //!
 //! To watch it work, `trace` prints a short story message by message, and `play` lets you drop the
 //! messages yourself:
@@ -86,6 +87,8 @@ struct Link {
     acked: usize,
     /// The values after those. We keep each one until it is acknowledged.
     unacked: Vec<Value>,
+    /// How many of our values we have sent at least once. No true ack can be higher.
+    sent: usize,
     /// How many values we have received from the neighbour. This is our ack.
     received: usize,
     /// When to send or retransmit `unacked`.
@@ -232,9 +235,9 @@ impl Star {
         let link = self.links.iter_mut().find(|link| link.neighbour == sender);
         let link = link.ok_or("a delta from a node that is not a neighbour")?;
 
-        // A delayed message carries a stale ack, so keep the highest. An ack past the end of the
-        // stream was meant for an earlier run of this node.
-        if link.acked < ack && ack <= link.acked + link.unacked.len() {
+        // A delayed message carries a stale ack, so keep the highest. An ack for values that we
+        // have not sent was meant for an earlier run of this node.
+        if link.acked < ack && ack <= link.sent {
             link.unacked.drain(..ack - link.acked);
             link.acked = ack;
             if link.has_backlog {
@@ -277,9 +280,10 @@ impl Star {
                 body.int("ack", link.received as i64);
             });
 
-            let sent = values.len();
-            link.has_backlog = sent < link.unacked.len();
-            link.send_at = (sent > 0).then_some(now + RETRANSMIT_AFTER);
+            let count = values.len();
+            link.sent = link.acked + count;
+            link.has_backlog = count < link.unacked.len();
+            link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER);
             link.ack_at = None;
         }
     }

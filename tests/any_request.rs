@@ -203,6 +203,17 @@ fn the_python_star_agrees_with_the_rust_star() {
         receiver.input.extend(sender.check(leaf));
         receiver.check(hub);
     }
+
+    // A restarted leaf gets an old ack before it has sent its first value.
+    let mut script = Script::new("n1");
+    script.broadcast("7", None);
+    let old_ack = r#"{"type":"delta","offset":0,"values":[],"ack":1}"#;
+    let input = &mut script.input;
+    writeln!(input, r#"{{"src":"n0","dest":"n1","body":{old_ack}}}"#).unwrap();
+    for node in [STAR, PYTHON] {
+        let output = run(node, input);
+        assert!(output.contains(r#""values":[7]"#), "{}: {output}", node[0]);
+    }
 }
 
 #[test]
