@@ -166,7 +166,7 @@ def parse(line):
     Numbers stay text, because Python would not return 1e400 or 5,000 digits unchanged.
     """
     return json.loads(
-        line.decode(errors="surrogateescape"),
+        line.decode("utf-8-sig", errors="surrogateescape"),
         object_hook=lambda members: dict(sorted(members.items())),
         parse_float=lambda text: (repr(float(text)) if isfinite(float(text)) else text).encode(),
         parse_int=str.encode,

@@ -10,6 +10,7 @@ use std::io::Write;
 use std::process::Command;
 
 use hubcast::json::Json;
+use hubcast::message::BYTE_ORDER_MARK;
 use random::Random;
 
 const STAR: &[&str] = &[env!("CARGO_BIN_EXE_star")];
@@ -180,6 +181,7 @@ fn check_scripts(node: &[&str]) {
 
     let mut script = Script::new("n1");
     script.broadcast(&format!(r#""{}""#, "x".repeat(1 << 20)), Some(12));
+    script.input.extend(BYTE_ORDER_MARK);
     script.check(node);
 }
 

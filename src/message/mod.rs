@@ -110,6 +110,16 @@ impl<'a> Message<'a> {
     }
 }
 
+/// Parses a line of input. Editors and PowerShell put a byte-order mark before the first one.
+///
+/// # Errors
+///
+/// Says where the line stops being JSON.
+pub fn parse(line: &[u8]) -> Result<Json<'_>, String> {
+    let text = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
+    Json::parse(text).map_err(|error| error.to_string())
+}
+
 /// Appends a message and a newline to `out`. `fields` writes the body.
 pub fn write(out: &mut Vec<u8>, src: &str, dest: &str, fields: impl FnOnce(&mut json::Object<'_>)) {
     json::object(out, |envelope| {
