@@ -260,11 +260,6 @@ impl<I: Item> Gossip<I> {
             .map(|&index| self.neighbours[index].id.as_str())
     }
 
-    /// Whether this neighbour is the tree parent.
-    fn is_parent(&self, index: usize) -> bool {
-        self.neighbours.is_in_tree(index) && self.neighbours[index].is_parent
-    }
-
     /// This node's position in the node list.
     pub(crate) fn own_position(&self) -> usize {
         self.neighbours.own_position()

@@ -65,6 +65,13 @@ pub(super) struct Contact {
     pub(super) has_stalled: bool,
 }
 
+impl Contact {
+    /// When the deferral that its latest segment stated ends.
+    pub(super) fn defer_until(&self) -> Instant {
+        self.heard_at + self.reach.deferral
+    }
+}
+
 impl<I> Neighbour<I> {
     fn new(id: &str, position: usize, is_parent: bool, kind: LinkKind, link: Link<I>) -> Self {
         Neighbour {
@@ -83,6 +90,11 @@ impl<I> Neighbour<I> {
 
     pub(super) fn accepts_items(&self) -> bool {
         self.kind.is_open()
+    }
+
+    /// Whether it is the parent in the tree.
+    pub(super) fn is_tree_parent(&self) -> bool {
+        self.kind == LinkKind::Tree && self.is_parent
     }
 
     /// Whether it is a child in the tree.

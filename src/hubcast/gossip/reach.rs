@@ -6,9 +6,12 @@
 //! {"type":"ack",...,"group":1,"joined":[0],"unreached":[[7,7],[12,24]]}
 //! ```
 
+use std::time::Duration;
+
 use crate::item::{Digest, Ranges};
 use crate::json::{self, Object};
 use crate::limits::{Limit, Limits};
+use crate::link::MAX_ANNOUNCED;
 use crate::message::Fields;
 
 /// The root's group. A group is named after its first node's position.
@@ -26,6 +29,8 @@ pub(crate) struct Reach {
     pub(super) unreached: Ranges,
     /// To the node above: the positions that hang below the sender by a backup link.
     pub(super) adopted: Ranges,
+    /// For how much longer backup links should defer large items (`backup_hub/deferrals.rs`).
+    pub(super) deferral: Duration,
 }
 
 impl Reach {
@@ -43,12 +48,14 @@ impl Reach {
         let joined = body.optional("joined", |body, name| {
             body.list(name, "a position", |json| Some(json.as_count()? as usize))
         })?;
+        let defer_ms = body.optional("defer", Fields::count)?.unwrap_or(0);
 
         Ok(Reach {
             group: body.optional("group", Fields::count)?.unwrap_or(0) as usize,
             joined: joined.unwrap_or_default(),
             unreached: body.optional("unreached", read_ranges)?.unwrap_or_default(),
             adopted: body.optional("adopted", read_ranges)?.unwrap_or_default(),
+            deferral: Duration::from_millis(defer_ms).min(MAX_ANNOUNCED),
         })
     }
 
@@ -65,6 +72,9 @@ impl Reach {
         }
         if !self.adopted.0.is_empty() {
             self.adopted.write(body.field("adopted"));
+        }
+        if !self.deferral.is_zero() {
+            body.count("defer", super::as_millis(self.deferral));
         }
     }
 }

@@ -64,7 +64,7 @@ impl<I: Item> Gossip<I> {
         // flush, and the sender of a digest can be the source to catch up from (`catch_up.rs`).
         self.detector
             .handle_segment(now, from, segment, &mut self.neighbours);
-        if self.is_parent(from) && !segment.items.is_empty() {
+        if self.neighbours[from].is_tree_parent() && !segment.items.is_empty() {
             let trip = self.neighbours[from].link.round_trip();
             self.batches.handle_parent_flush(now, segment, trip);
         }
@@ -82,8 +82,7 @@ impl<I: Item> Gossip<I> {
             effects.restarted,
         );
         if let Some(doubt) = doubt {
-            self.detector
-                .handle_doubt(now, from, doubt, &mut self.neighbours);
+            self.detector.handle_doubt(now, doubt, &mut self.neighbours);
         }
 
         // The sender may ask this node to check on it if it falls silent (`watch.rs`). This comes

@@ -37,7 +37,7 @@ impl<I: Item> Gossip<I> {
             Route::To(node) => self.forward(now, item, node, from),
             // A `Down` item normally comes from the parent. This one came from a child or over a
             // backup link, so the parent may be missing it too: send it up as well.
-            Route::Down(_) if from.is_some_and(|from| !self.is_parent(from)) => {
+            Route::Down(_) if from.is_some_and(|from| !self.neighbours[from].is_tree_parent()) => {
                 self.spread_to_all(now, item, delivery);
             }
             Route::First(node) | Route::Down(node) => {

@@ -29,7 +29,7 @@ impl<I: Item> Gossip<I> {
         while let Some(index) = self.neighbours.next_to_poll() {
             if let Some(segment) = self.poll_link(index, announcement, events) {
                 let neighbour = &self.neighbours[index];
-                let reach = self.backup_hubs.reach_for(index, neighbour);
+                let reach = self.backup_hubs.reach_for(self.now, index, neighbour);
                 return Some((&neighbour.id, segment, reach));
             }
             self.finish_polling(index);
@@ -100,24 +100,23 @@ impl<I: Item> Gossip<I> {
             self.begin_comparison(self.now, index);
         }
 
-        // A whole digest takes time, in either direction. The neighbour's is about as long.
-        if !form.is_hash || form.wants_whole {
-            self.allow_for_digest(index, bytes);
+        // The neighbour's digest is about as long, and takes time to compute even if only its hash
+        // is sent.
+        self.neighbours[index].link.record_digest(bytes);
+        if self.neighbours.is_in_tree(index) {
+            return form;
+        }
+
+        // On a new link, the neighbour may also hold far more than this node does.
+        self.neighbours[index].link.allow_ack_delay(self.now);
+
+        // Whole digests on backup links hold up the traffic with the parent too. That could make
+        // the parent look dead, triggering even more digests.
+        if (!form.is_hash || form.wants_whole) && self.neighbours.parent().is_some() {
+            let parent = &mut self.neighbours[PARENT].link;
+            parent.expect_congestion(self.now, bytes);
         }
         form
-    }
-
-    /// Makes the timeouts allow for a digest of `bytes` bytes on a link.
-    fn allow_for_digest(&mut self, index: usize, bytes: usize) {
-        self.neighbours[index].link.record_digest(bytes);
-
-        // Large digests on backup links hold up the traffic with the parent too. That could make
-        // the parent look dead, triggering even more digests.
-        if !self.neighbours.is_in_tree(index) && self.neighbours.parent().is_some() {
-            self.neighbours[PARENT]
-                .link
-                .expect_congestion(self.now, bytes);
-        }
     }
 
     /// Updates the timer of a link with nothing more to send, and clears its suspect status if the

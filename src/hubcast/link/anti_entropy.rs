@@ -60,12 +60,15 @@ impl<I: Item> Link<I> {
     pub fn close(&mut self) {
         self.stop_sending();
         self.is_stalled = false;
+        self.deferral.until = None;
+        self.announced = None;
         self.incoming.stop_reports();
     }
 
     /// Drops the queue, the open requests and the retransmission timer.
     fn stop_sending(&mut self) {
         self.outgoing.clear();
+        self.deferral = Deferral::until(self.deferral.until);
 
         self.retry_at = None;
         self.timeouts = 0;
@@ -209,6 +212,10 @@ impl<I: Item> Link<I> {
     /// Queues the items missing from the neighbour's digest. They may be sent immediately.
     pub fn queue_missing_items(&mut self, now: Instant, items: impl IntoIterator<Item = I>) {
         self.comparison.end();
+
+        let mut items = Vec::from_iter(items);
+        let mut large = Vec::from_iter(items.extract_if(.., |item| self.must_defer(item)));
+        self.deferral.items.append(&mut large);
         self.outgoing.extend_backlog(items);
         self.outgoing.refill(self.window_bytes(), &self.limits);
 
@@ -231,7 +238,7 @@ impl<I: Item> Link<I> {
         if has_restarted {
             self.window = Window::default();
             self.incoming = Incoming::default();
-            self.announced_until = None;
+            self.announced = None;
             // This also drops the timestamp, which came from the old incarnation's clock.
             self.ack = PendingAck::default();
         }

@@ -46,6 +46,12 @@ impl Incoming {
         self.gaps.first().map_or(self.end, |gap| gap.start)
     }
 
+    /// Whether the item at `offset` has arrived, or has been skipped.
+    pub fn contains(&self, offset: u64) -> bool {
+        let is_in = |gap: &Gap| (gap.start..gap.end).contains(&offset);
+        offset < self.end && !self.gaps.iter().any(is_in)
+    }
+
     /// Whether some items are missing although later ones are known to have been sent.
     pub fn has_gaps(&self) -> bool {
         !self.gaps.is_empty()

@@ -71,8 +71,10 @@
 //! - Probes are empty.
 //! - A timeout makes the link suspect only after a *grace period* that grows with the load.
 //! - A very large segment is announced by an ack, so the receiver extends its grace period too.
-//! - If a probe goes unanswered in that period, the link is *stalled*: it carries on, but the node
-//!   looks for another route. So a failover does not wait for a large message.
+//!   While it waits, it sends signs of life (`announcement.rs`).
+//! - If a probe goes unanswered in that period, with no sign of life, the link is *stalled*: it carries on, but the node
+//!   looks for another route. So a failover does not wait for a large message. To keep that route
+//!   from carrying the same message, it may *defer* large items (`deferral.rs`).
 //!
 //! Detection takes time, and retransmissions can be lost too. So after a loss, the next deltas also
 //! repeat the items in flight, provided that costs no extra message. This fills a gap before it is
@@ -132,8 +134,10 @@
 //! `anti_entropy.rs` from restarts.
 
 mod ack;
+mod announcement;
 mod anti_entropy;
 mod comparison;
+mod deferral;
 mod epoch;
 mod incoming;
 mod loss;
@@ -157,9 +161,12 @@ use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 pub use ack::ack_delay;
 use ack::{ACK_DELAY, PendingAck, latency_target};
+use announcement::Announced;
+pub(crate) use announcement::MAX_ANNOUNCED;
 use anti_entropy::{Addressee, SyncRequest};
 use comparison::Comparison;
 pub(crate) use comparison::DigestForm;
+use deferral::Deferral;
 pub use epoch::{MAX_EPOCH, epoch_above};
 use incoming::Incoming;
 pub use incoming::Range;
@@ -247,6 +254,7 @@ pub struct Link<I> {
 
     // The outgoing stream.
     outgoing: Outgoing<I>,
+    deferral: Deferral<I>,
     window: Window,
     /// Whether the last segment announced a large one.
     has_announced: bool,
@@ -259,8 +267,6 @@ pub struct Link<I> {
     grace_until: Option<Instant>,
     /// Whether a probe has gone unanswered in a grace period, and no reply has arrived since.
     is_stalled: bool,
-    /// Whether another node has reported a fault since the last reply.
-    is_fault_reported: bool,
     /// Large messages on other links may delay the reply until this time.
     congested_until: Instant,
     prober: Prober,
@@ -276,8 +282,8 @@ pub struct Link<I> {
 
     // The incoming stream.
     incoming: Incoming,
-    /// When the large segment that the neighbour announced should have arrived.
-    announced_until: Option<Instant>,
+    /// The last large segment that the neighbour has announced.
+    announced: Option<Announced>,
     ack: PendingAck,
     /// Whether the next standalone ack requests a reply. A node that only receives items has no
     /// other way to measure the round trip, and could not tell a dead neighbour from a slow one.
@@ -301,13 +307,13 @@ impl<I: Item> Link<I> {
             sync_bytes: 0,
             comparison: Comparison::default(),
             outgoing: Outgoing::default(),
+            deferral: Deferral::until(None),
             window: Window::default(),
             has_announced: false,
             retry_at: None,
             timeouts: 0,
             grace_until: None,
             is_stalled: false,
-            is_fault_reported: false,
             congested_until: Instant::ZERO,
             prober: Prober::default(),
             resend_cause: ResendCause::default(),
@@ -316,7 +322,7 @@ impl<I: Item> Link<I> {
             measured_at: None,
             timed_out_at: None,
             incoming: Incoming::default(),
-            announced_until: None,
+            announced: None,
             ack: PendingAck::default(),
             is_echo_wanted: false,
             stats: LinkStats::default(),
@@ -371,7 +377,7 @@ impl<I: Item> Link<I> {
 
     /// The number of unacknowledged items, sent or not.
     pub fn unacked(&self) -> usize {
-        self.outgoing.queue.len() + self.outgoing.backlog.len()
+        self.outgoing.queue.len() + self.outgoing.backlog.len() + self.deferral.items.len()
     }
 
     /// Whether the link has nothing to send and no timer running.
@@ -432,6 +438,7 @@ impl<I: Item> Link<I> {
     /// Handles all timers that have expired at `now`.
     pub fn handle_timeout(&mut self, now: Instant) {
         self.handle_ack_timeout(now);
+        self.handle_deferral_timeout(now);
 
         // A watch ping (`prober.rs`) is urgent only if the neighbour already owes a reply.
         let is_routine = !self.is_awaiting_reply();
@@ -449,7 +456,13 @@ impl<I: Item> Link<I> {
     pub fn poll_timeout(&self) -> Option<Instant> {
         let report_at = self.incoming.next_report();
         let watch_at = self.prober.poll_timeout();
-        let timers = [self.ack.deadline, self.retry_at, watch_at, report_at];
+        let timers = [
+            self.ack.deadline,
+            self.retry_at,
+            self.deferral.until,
+            watch_at,
+            report_at,
+        ];
         timers.into_iter().flatten().min()
     }
 }

@@ -127,8 +127,7 @@ impl<I: Item> Link<I> {
         self.ping();
         // With items in flight, the neighbour owes a reply anyway, so one timeout is enough.
         self.prober.is_watch_ping = self.outgoing.flights.is_empty();
-        // Until then, `handle_silence` repeats the ping without counting a timeout.
-        self.congested_until = self.congested_until.max(now + self.ack_delay);
+        self.allow_ack_delay(now);
     }
 
     /// When the open ping was sent, unless it is routine or its timer has already expired.

@@ -15,11 +15,17 @@ impl<I: Item> Link<I> {
             self.replace_queue_with_digest();
         }
 
-        let is_accepted = !self.refuses_items();
-        if is_accepted {
+        if self.refuses_items() {
+            return false;
+        }
+
+        if self.must_defer(&item) {
+            self.deferral.new_bytes += size(&item);
+            self.deferral.items.push(item);
+        } else {
             self.outgoing.push(item);
         }
-        is_accepted
+        true
     }
 
     /// Whether the queue has reached a limit. For a suspect neighbour, the limit is what one probe
@@ -34,7 +40,8 @@ impl<I: Item> Link<I> {
 
         // The queue limits apply to what waits beyond one full window.
         let waiting_items = queued.items.saturating_sub(limits.get(Limit::WindowItems));
-        let waiting_bytes = queued.bytes.saturating_sub(limits.get(Limit::WindowBytes));
+        let bytes = queued.bytes + self.deferral.new_bytes;
+        let waiting_bytes = bytes.saturating_sub(limits.get(Limit::WindowBytes));
 
         let has_too_many_items = if !self.is_suspect() {
             limits.is_reached(Limit::QueueItems, waiting_items)

@@ -8,9 +8,6 @@ use std::fmt;
 
 use super::*;
 
-/// The longest transfer time a neighbour can announce: enough for 8 MB at 64 kB a second.
-const MAX_ANNOUNCED: Duration = Duration::from_secs(128);
-
 /// Why a link rejected a segment. The link is unchanged, except that a stale segment triggers an
 /// ack.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,6 +93,7 @@ impl<I: Item> Link<I> {
         if is_current && !effects.restarted {
             effects.trip = self.sample_round_trip(now, segment);
             has_new_ack = self.handle_ack(segment, effects.trip);
+            self.track_receiver(now, segment);
         }
         if addressee != Addressee::Other {
             // A neighbour that does not know this node's epoch has received nothing, so even the
@@ -230,15 +228,5 @@ impl<I: Item> Link<I> {
         self.track_announcement(now, segment);
         self.schedule_ack(now, segment, new_items);
         new_items
-    }
-
-    /// Notes how long the neighbour may be silent because it is sending a large segment. An ack
-    /// announces that time, and the next items end it.
-    fn track_announcement(&mut self, now: Instant, segment: &Segment<I>) {
-        if !segment.items.is_empty() {
-            self.announced_until = None;
-        } else if let Some(transfer_time) = segment.transfer_time() {
-            self.announced_until = Some(now + transfer_time.min(MAX_ANNOUNCED));
-        }
     }
 }

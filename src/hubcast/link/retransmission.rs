@@ -63,7 +63,6 @@ impl<I: Item> Link<I> {
         self.prober.handle_reply();
         self.grace_until = None;
         self.is_stalled = false;
-        self.is_fault_reported = false;
         if !self.needs_sync() {
             self.sync_bytes = 0;
         }
@@ -86,13 +85,13 @@ impl<I: Item> Link<I> {
 
             // If a grace period is running already, the probe at its start has gone unanswered.
             let is_in_grace = self.grace_until.is_some_and(|until| until > now);
-            self.is_stalled |= is_in_grace && !self.is_silence_expected(now);
+            self.is_stalled |= is_in_grace && self.congested_until <= now;
 
             // Large messages may be holding up the reply: this link's, another link's, or one that
             // the neighbour has announced. Only an announcement extends a running grace period.
             let until = self.congested_until.max(now + self.grace_period());
             self.grace_until.get_or_insert(until);
-            self.grace_until = self.grace_until.max(self.announced_until);
+            self.grace_until = self.grace_until.max(self.announced_until(now));
         }
 
         // The silence counts as a timeout only once the grace period is over. With no large
@@ -104,20 +103,9 @@ impl<I: Item> Link<I> {
         self.prober.is_due = true;
     }
 
-    /// Whether it is too early to look for another route, although a probe is unanswered.
-    ///
-    /// An announcement shows that the neighbour was alive when it sent its large segment, and
-    /// another route would only bring a second copy. But that is a price worth paying if this
-    /// node's own items are held up, or if another node has noticed a fault too.
-    fn is_silence_expected(&self, now: Instant) -> bool {
-        let is_announced = self.announced_until.is_some_and(|until| until > now);
-        let can_wait = self.unacked() == 0 && !self.is_fault_reported;
-        self.congested_until > now || (is_announced && can_wait)
-    }
-
-    /// Records that another node is cut off, which may be because this neighbour is down.
-    pub(crate) fn report_fault(&mut self) {
-        self.is_fault_reported = true;
+    /// Counts no silence until an ack delay from `now`. The link only probes in the meantime.
+    pub(crate) fn allow_ack_delay(&mut self, now: Instant) {
+        self.congested_until = self.congested_until.max(now + self.ack_delay);
     }
 
     /// Allows extra time for a digest of `bytes` bytes on another link, which may share bandwidth

@@ -27,7 +27,8 @@ pub struct Segment<I> {
     /// The receiver needs nothing below this offset in the sender's stream. Omitted if equal to
     /// `offset`.
     pub una: u64,
-    /// The offset of the first item. In an empty segment, the sender's next offset.
+    /// The offset of the first item. In an empty segment, the sender's next offset, or else that of
+    /// the segment that it announces.
     pub offset: u64,
     /// Consecutive items, starting at `offset`.
     pub items: Vec<I>,

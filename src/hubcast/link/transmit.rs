@@ -61,7 +61,7 @@ impl<I: Item> Link<I> {
             && self.timeouts < UNREACHABLE_TIMEOUTS;
         let needs_probe = self.prober.is_due && !is_request_held;
         self.prober.is_due = false;
-        if needs_probe && (self.is_awaiting_reply() || self.unacked() > 0) {
+        if needs_probe && (self.is_awaiting_reply() || !self.outgoing.queue.is_empty()) {
             return Some(self.probe_segment(now));
         }
 
@@ -192,7 +192,7 @@ impl<I: Item> Link<I> {
     /// than the ack delay. Otherwise the neighbour would mistake the silence for a failure.
     ///
     /// The call after an announcement returns `None`, so that the items themselves are sent.
-    fn announce(&mut self, now: Instant, start: u64, end: u64) -> Option<Segment<I>> {
+    pub(super) fn announce(&mut self, now: Instant, start: u64, end: u64) -> Option<Segment<I>> {
         let count = self.count_fitting_segment(start, end);
         let bytes = self.outgoing.bytes(start, start + count);
         let transfer_time = self.window.transfer_time(bytes);
@@ -206,7 +206,7 @@ impl<I: Item> Link<I> {
             // The reply measures the round trip without the transfer.
             probe: true,
             ts: Some(now.as_micros()),
-            ..self.empty_segment(now)
+            ..self.segment(now, start, 0)
         };
         Some(ack.with_transfer_time(transfer_time))
     }
@@ -254,7 +254,7 @@ impl<I: Item> Link<I> {
             .report_gaps(now, self.round_trip.longest(), &self.limits);
 
         // This segment carries the pending ack.
-        self.ack.deadline = None;
+        self.ack.deadline = self.next_sign_of_life(now);
         self.ack.new_items = 0;
         // If there are more gaps than one segment can report, the next segment follows immediately.
         self.ack.is_due = self.is_report_due(now);

@@ -16,7 +16,7 @@ pub(super) struct Holdings<D> {
 }
 
 impl<D: Digest> Holdings<D> {
-    pub(super) fn of(workload: &impl Workload<Digest = D>) -> Self {
+    fn of(workload: &impl Workload<Digest = D>) -> Self {
         Holdings {
             digest: workload.digest(),
             buckets: workload.buckets(),
@@ -40,7 +40,7 @@ impl<D: Digest> Holdings<D> {
     }
 
     /// The JSON of the fields' values, which gives the digest its length and its hash.
-    pub(super) fn text(&self) -> Vec<u8> {
+    fn text(&self) -> Vec<u8> {
         let mut text = Vec::new();
         self.digest.write(&mut text);
         if let Some(buckets) = &self.buckets {
@@ -58,12 +58,42 @@ impl<D: Digest> Holdings<D> {
     }
 }
 
+/// This node's own digest. With millions of items it is slow to compute, so the node keeps it until
+/// its state changes.
+pub(super) struct OwnDigest<W: Workload> {
+    pub(super) holdings: Holdings<W::Digest>,
+    /// The length of its [text](Holdings::text).
+    pub(super) bytes: usize,
+    pub(super) hash: DigestHash,
+}
+
+impl<W: Workload> OwnDigest<W> {
+    pub(super) fn of(workload: &W) -> Self {
+        let holdings = Holdings::of(workload);
+        let text = holdings.text();
+        OwnDigest {
+            holdings,
+            bytes: text.len(),
+            hash: DigestHash::of(&text),
+        }
+    }
+
+    /// The items that a neighbour with the same digest may lack: those that the digest leaves out.
+    /// Buckets leave out nothing.
+    pub(super) fn left_out(&self, workload: &W) -> Vec<W::Item> {
+        match self.holdings.buckets {
+            Some(_) => Vec::new(),
+            None => self.holdings.missing(workload),
+        }
+    }
+}
+
 /// The hash of a digest's [text](Holdings::text).
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct DigestHash(u128);
 
 impl DigestHash {
-    pub(super) fn of(text: &[u8]) -> DigestHash {
+    fn of(text: &[u8]) -> DigestHash {
         DigestHash(fnv(text.iter().copied()))
     }
 
@@ -90,18 +120,6 @@ impl<D: Digest> Summary<D> {
         match body.optional("hash", DigestHash::read)? {
             Some(hash) => Ok(Summary::Hash(hash)),
             None => Holdings::read(body).map(Summary::Whole),
-        }
-    }
-
-    /// The sender's whole digest, if this node can tell: a hash reveals it only if it is the same
-    /// as that of this node's own `workload`.
-    pub(super) fn resolve(self, workload: &impl Workload<Digest = D>) -> Option<Holdings<D>> {
-        match self {
-            Summary::Whole(holdings) => Some(holdings),
-            Summary::Hash(hash) => {
-                let own = Holdings::of(workload);
-                (DigestHash::of(&own.text()) == hash).then_some(own)
-            }
         }
     }
 }

@@ -86,6 +86,7 @@ impl<W: Workload> Running<W> {
         for item in &items {
             let is_new = self.core.workload.merge(item);
             if is_new {
+                self.own_digest = None;
                 self.core.workload.heard(item, &mut effects);
             }
         }

@@ -76,6 +76,7 @@ impl<W: Workload> Running<W> {
         // journals there is nothing to save, so the census decides.
         self.census.breaks_ties = self.core.config.data_dir.is_none();
         self.stored_cluster = self.cluster();
+        self.own_digest = None;
 
         let core = &mut self.core;
         self.place.epoch = core.config.epoch;

@@ -78,6 +78,7 @@ impl<W: Workload> Running<W> {
             id: id.into(),
             node_ids,
             gossip,
+            own_digest: None,
             direct: Default::default(),
             unfinished_turn: None,
             stored_cluster: None,

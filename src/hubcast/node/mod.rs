@@ -34,6 +34,7 @@ mod wrong_workload;
 use std::any::Any;
 use std::collections::VecDeque;
 use std::fmt;
+use std::sync::Arc;
 
 use crate::cluster::{Census, ClusterError, ClusterId, Verdict};
 use crate::config::Config;
@@ -50,6 +51,7 @@ use crate::workload::Workload;
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::{create_node, create_node_with_limits, node};
 pub use any::{AnyNode, build_node, build_node_with_limits};
+use digests::OwnDigest;
 pub use notices::Notice;
 use notices::Notices;
 
@@ -106,6 +108,8 @@ struct Running<W: Workload> {
     /// This node's place in the cluster, as the workload sees it.
     place: NodeInfo,
     gossip: Gossip<W::Item>,
+    /// The workload's digest. Whatever may change the workload's items must clear it.
+    own_digest: Option<Arc<OwnDigest<W>>>,
     /// Direct messages waiting for the driver, each with its receiver's position.
     direct: VecDeque<(usize, Vec<W::Item>)>,
     /// The time of a suspended turn, which resumes once the driver drains the output.

@@ -4,8 +4,10 @@
 //! segment may carry a *digest*: a summary of all that its sender holds, from which the receiver
 //! works out what the sender is missing.
 
+use std::sync::Arc;
+
 use super::cluster::write_cluster;
-use super::digests::{DigestHash, Holdings, Summary};
+use super::digests::{OwnDigest, Summary};
 use super::{Running, is_stored};
 use crate::gossip::{Delivery, Reach};
 use crate::item::{Effects, Item, Route};
@@ -89,6 +91,7 @@ impl<W: Workload> Running<W> {
                 continue;
             }
 
+            self.own_digest = None;
             if is_stored(&self.core.config, item) {
                 self.core.unsaved_items.push(item.clone());
             }
@@ -121,14 +124,23 @@ impl<W: Workload> Running<W> {
 
     /// Queues for `neighbour` everything that it lacks, or asks again if its `summary` cannot tell.
     fn handle_summary(&mut self, now: Instant, neighbour: usize, summary: Summary<W::Digest>) {
-        let workload = &self.core.workload;
-        match summary.resolve(workload) {
-            Some(holdings) => {
-                let missing = holdings.missing(workload);
-                self.gossip.queue_missing_items(now, neighbour, missing);
+        let missing = match summary {
+            Summary::Whole(holdings) => holdings.missing(&self.core.workload),
+            Summary::Hash(hash) => {
+                let own = self.own_digest();
+                if own.hash != hash {
+                    return self.gossip.handle_mismatch(now, neighbour);
+                }
+                own.left_out(&self.core.workload)
             }
-            None => self.gossip.handle_mismatch(now, neighbour),
-        }
+        };
+        self.gossip.queue_missing_items(now, neighbour, missing);
+    }
+
+    /// This node's digest. It is computed only if the state may have changed since the last call.
+    fn own_digest(&mut self) -> Arc<OwnDigest<W>> {
+        let compute = || Arc::new(OwnDigest::of(&self.core.workload));
+        self.own_digest.get_or_insert_with(compute).clone()
     }
 
     /// Appends the next segment for any neighbour. Returns whether there was one.
@@ -142,28 +154,27 @@ impl<W: Workload> Running<W> {
             return false;
         };
 
-        let workload = &self.core.workload;
-        let write_fields = |body: &mut Object<'_>| {
+        let write_fields = |workload: &W, body: &mut Object<'_>| {
             segment.write(body);
             reach.write(body);
             write_cluster(workload, body);
         };
         if !segment.digest {
-            message::write(out, &self.id, peer, write_fields);
+            let workload = &self.core.workload;
+            message::write(out, &self.id, peer, |body| write_fields(workload, body));
             return true;
         }
 
         let peer = peer.to_owned();
-        let holdings = Holdings::of(workload);
-        let text = holdings.text();
-        let form = self.gossip.choose_digest_form(text.len());
+        let own = self.own_digest();
+        let form = self.gossip.choose_digest_form(own.bytes);
 
         message::write(out, &self.id, &peer, |body| {
-            write_fields(body);
+            write_fields(&self.core.workload, body);
             if form.is_hash {
-                DigestHash::of(&text).write(body);
+                own.hash.write(body);
             } else {
-                holdings.write(body);
+                own.holdings.write(body);
             }
             if form.wants_whole {
                 body.value("differs", &Json::Bool(true));

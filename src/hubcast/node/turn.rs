@@ -69,6 +69,7 @@ impl<W: Workload> Running<W> {
 
         let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
         self.core.workload.handle_timeout(&mut effects);
+        self.own_digest = None;
 
         let items = effects.into_created();
         self.spread(now, items);
@@ -78,6 +79,7 @@ impl<W: Workload> Running<W> {
     /// Sends the workload's new items to the neighbours and the journal.
     pub(super) fn spread(&mut self, now: Instant, items: impl Iterator<Item = (W::Item, Route)>) {
         for (item, route) in items {
+            self.own_digest = None;
             if let Route::To(position) = route
                 && item.is_direct()
             {

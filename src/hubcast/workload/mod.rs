@@ -167,6 +167,7 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     fn missing(&self, have: &Self::Digest) -> Vec<Self::Item>;
 
     /// Returns hashes that refine the digest of a large state, so that a peer resends less.
+    /// Together with the digest, they must cover every item.
     fn buckets(&self) -> Option<Buckets> {
         None
     }

@@ -34,10 +34,12 @@
 //! | `receive.rs` | record what the other nodes say |
 //! | `choice.rs` | choose the node above, and the bridges |
 //! | `links.rs` | open and close backup links to match |
+//! | `deferrals.rs` | defer large items that a slow link may yet deliver |
 //! | `scope.rs` | work out who is still missing |
 //! | `news.rs` | tell the neighbours |
 
 mod choice;
+mod deferrals;
 mod links;
 mod news;
 mod receive;
@@ -52,6 +54,7 @@ use super::search::{Role, Search, Situation};
 use crate::event::Events;
 use crate::item::{Item, Ranges};
 use crate::time::Instant;
+use deferrals::Deferrals;
 use news::NEWS_DELAY;
 
 /// How long a search waits for its first round in a busy cluster, where the missing nodes notice
@@ -72,6 +75,7 @@ pub(super) struct BackupHubs {
     lost: Ranges,
     /// The nodes that need a backup link to this node, or to one below it.
     adopted: Ranges,
+    deferrals: Deferrals,
     search: Search,
     /// When to choose the links again, because something has changed.
     update_at: Option<Instant>,
@@ -131,6 +135,7 @@ impl BackupHubs {
         self.choose_above(now, neighbours);
         let choice = self.choose_links(now, neighbours);
         links::set_needed(neighbours, &choice.needed, events);
+        self.deferrals.update(now, neighbours);
 
         // Work out whom this node searches for, and which of those it leaves to the nodes below.
         let lost = self.find_lost(now, neighbours);

@@ -28,7 +28,12 @@ impl BackupHubs {
     /// What to tell a neighbour. The nodes below hear whom they should search for. The parent hears
     /// only which descendants this node has lost. If it also got back the `unreached` that it sent
     /// down, the two would keep each other searching after the fault has ended.
-    pub(in super::super) fn reach_for<I>(&self, index: usize, neighbour: &Neighbour<I>) -> Reach {
+    pub(in super::super) fn reach_for<I: Item>(
+        &self,
+        now: Instant,
+        index: usize,
+        neighbour: &Neighbour<I>,
+    ) -> Reach {
         let unreached = match neighbour.kind {
             _ if neighbour.is_below() => self.reach.unreached.clone(),
             LinkKind::Tree => self.lost.clone(),
@@ -45,6 +50,7 @@ impl BackupHubs {
             joined: self.reach.joined.clone(),
             unreached,
             adopted,
+            deferral: self.deferrals.request(now, index, neighbour),
         }
     }
 

@@ -44,6 +44,10 @@ impl BackupHubs {
             neighbour.contact.reach = reach;
             self.update_soon(now);
         }
+        if neighbour.kind.is_needed_by_peer() {
+            let until = neighbour.contact.defer_until();
+            neighbour.link.defer_large_items(now, until);
+        }
         if is_reply && old_kind != LinkKind::Tree {
             neighbours.probes.record_reply(now, position);
         }

@@ -38,7 +38,6 @@ use std::time::Duration;
 
 use super::is_due;
 use super::neighbours::{Neighbours, PARENT};
-use super::reach::ROOT_GROUP;
 use super::search::MIN_SILENCE;
 use crate::item::Item;
 use crate::link::{self, Segment};
@@ -186,11 +185,10 @@ impl Detector {
         }
     }
 
-    /// Pings the node above for the sake of neighbour `from`.
+    /// Pings the node above for another node's sake.
     pub(super) fn handle_doubt(
         &mut self,
         now: Instant,
-        from: usize,
         doubt: Doubt,
         neighbours: &mut Neighbours<impl Item>,
     ) {
@@ -198,14 +196,9 @@ impl Detector {
             return;
         };
 
-        let is_alert = doubt == Doubt::Alert;
-        let is_sender_cut_off = neighbours[from].contact.reach.group != ROOT_GROUP;
-        if is_alert && is_sender_cut_off {
-            neighbours[above].link.report_fault();
-        }
-
         // An urgent ping gives up after one round trip, while a routine one is patient. A routine
         // doubt needs neither if the link is busy, as its own timer will then notice a fault.
+        let is_alert = doubt == Doubt::Alert;
         let neighbour = &neighbours[above];
         let is_idle = neighbour.link.is_quiet() || neighbour.is_idle_for(MIN_SILENCE, now);
         if is_alert && self.alerted_at.is_none_or(|at| now - at >= ALERT_PAUSE) {

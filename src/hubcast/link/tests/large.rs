@@ -106,8 +106,34 @@ scripts! {
     fn an_announced_segment_extends_the_grace_period(measured) "
         0      < ack 100 next 2000; ping         > ack 0 probe
         210                                      > ack 0 probe = not suspect
+        # Signs of life go out between the probes.
+        710                                      > ack 0
         1210                                     > ack 0 probe = not suspect
+        1710                                     > ack 0
         2000                                     > ack 0 probe = suspect
+    "
+
+    fn an_announcement_that_arrives_after_its_segment_is_ignored(measured) "
+        0      < delta 0
+               < ack 100 offset 0 next 2000 probe   > ack 1 = no timer
+    "
+
+    fn small_items_overtake_deferred_ones(measured) "
+        0      defer 1000; send [1000000,5]      > delta 100 [5]
+        200    < ack 101; defer 3000             = unacked 1
+        1000                                     > ack 0 probe next 15259
+                                                 > delta 101 [1000000] probe
+    "
+
+    fn missing_items_are_deferred_and_dropped_with_the_link(measured) "
+        0      < sync end 0
+               defer 1000; queue [1000000]       = unacked 1
+               close                             = quiet
+    "
+
+    fn deferred_items_count_towards_the_queue_limit(measured) "
+        0      defer 1000; push [20000000,20000000]
+               refuse 5                          > sync probe = unacked 0
     "
 
     fn ping_does_not_retransmit_a_digest(measured) "

@@ -63,6 +63,8 @@ struct Bounds {
     in_transit: usize,
     /// Whether items wait for a flush, which is a separate step.
     has_batches: bool,
+    /// Whether both ends start by deferring large items.
+    has_deferrals: bool,
     /// The limits that are set to 1.
     tiny_limits: &'static [Limit],
 }
@@ -162,6 +164,8 @@ enum Local {
     ReportGaps,
     /// The retransmission timer expires.
     Timeout,
+    /// The deferral of large items ends.
+    EndDeferral,
     /// The greeting timer expires, one second after startup.
     Greet,
     Restart(RestartKind),
@@ -207,6 +211,7 @@ impl End {
             Local::SendAck => self.link.ack.deadline = Some(NOW),
             Local::ReportGaps => self.link.incoming.reset_reports(NOW),
             Local::Timeout => self.link.retry_at = Some(NOW),
+            Local::EndDeferral => self.link.deferral.until = Some(NOW),
             Local::Greet => self.greet(),
             Local::Restart(kind) => self.restart(kind),
         }
@@ -389,6 +394,7 @@ impl End {
             (has_waiting_items, Local::Flush),
             (link.incoming.next_report().is_some(), Local::ReportGaps),
             (link.ack.deadline.is_some(), Local::SendAck),
+            (link.deferral.until.is_some(), Local::EndDeferral),
             (self.is_greeting_due, Local::Greet),
             (link.retry_at.is_some(), Local::Timeout),
         ];
@@ -405,7 +411,11 @@ impl State {
         let limits = Limits::new(|limit| if is_tiny(limit) { 1 } else { usize::MAX });
         let ends = [0, 1].map(|end| {
             let (items, restarts) = (bounds.items[end], bounds.restarts[end]);
-            End::new(items, restarts, bounds.restart_kinds[end], limits.clone())
+            let mut end = End::new(items, restarts, bounds.restart_kinds[end], limits.clone());
+            if bounds.has_deferrals {
+                end.link.defer_large_items(NOW, LATER);
+            }
+            end
         });
         State {
             ends,
@@ -568,7 +578,11 @@ impl State {
 fn find_stream_violation(a: &End, b: &End) -> Option<&'static str> {
     let (link, stream) = (&a.link, &a.link.outgoing);
     let has_current_epoch = link.peer_epoch == 0 || link.peer_epoch == b.link.epoch;
-    let queued = stream.queue.iter().chain(&stream.backlog);
+    let queued = stream
+        .queue
+        .iter()
+        .chain(&stream.backlog)
+        .chain(&link.deferral.items);
     let queued = queued.fold(0, |set, item| set | 1 << item);
     let is_item_safe = a.held & !(queued | mirrored(b.held)) == 0;
     let flight_ends = stream.flights.iter().map(|flight| flight.end);
@@ -695,6 +709,7 @@ const NO_RESTARTS: Bounds = Bounds {
     early_timeouts: 1,
     in_transit: 2,
     has_batches: true,
+    has_deferrals: false,
     tiny_limits: &[],
 };
 
@@ -708,6 +723,7 @@ const RESTARTS: Bounds = Bounds {
     early_timeouts: 0,
     in_transit: 2,
     has_batches: false,
+    has_deferrals: false,
     tiny_limits: &[],
 };
 
@@ -766,6 +782,19 @@ fn every_state_with_a_tiny_window_and_queue_is_safe_and_converges() {
             Limit::WindowBytes,
             Limit::QueueBytes,
         ],
+        ..RESTARTS
+    });
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_state_with_deferred_items_is_safe_and_converges() {
+    // Every item is larger than the window. After the restart, the digest shows it to be missing.
+    check_all(Bounds {
+        items: [2, 0],
+        restarts: [0, 1],
+        has_deferrals: true,
+        tiny_limits: &[Limit::WindowBytes],
         ..RESTARTS
     });
 }

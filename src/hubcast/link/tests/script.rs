@@ -18,6 +18,7 @@
 //! | `send 3` | `push 3`, then flush |
 //! | `queue [3,8]` | the neighbour's digest lacks these items |
 //! | `hold digests` | from now on the link may not send digests |
+//! | `defer 900` | the link defers large items until this time |
 //! | `digest bytes 900` | the digest that was just sent had this length |
 //! | `congestion 900` | another link is sending a digest of this length |
 //! | `stop` | pauses the process until the next listed time |
@@ -194,6 +195,7 @@ impl Player {
             (_, "<") => self.receive(object),
             (_, "digest") => link.record_digest(number(object.trim_start_matches("bytes ")) as _),
             (_, "congestion") => link.expect_congestion(self.now, number(object) as _),
+            (_, "defer") => link.defer_large_items(self.now, Instant::from_millis(number(object))),
             (_, "queue") => link.queue_missing_items(self.now, items(object)),
             (_, "push") => items(object)
                 .for_each(|item| assert!(link.push(item), "the link should accept item {item}")),

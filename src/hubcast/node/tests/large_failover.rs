@@ -1,8 +1,14 @@
 //! A failover takes no longer with a large value or set, and does not abandon a slow link.
 
+use std::sync::Arc;
+
+use super::JsonBroadcast;
 use super::network::{Network, config, ms};
+use crate::config::Config;
 use crate::item::Name;
 use crate::limits::{Limit, Limits};
+use crate::link::Link;
+use crate::workload::json_set::Value;
 
 /// The size of a value that earns a grace period of 12 s.
 const LARGE: usize = 800_000;
@@ -19,6 +25,12 @@ fn cluster(nodes: usize) -> Network {
 fn broadcast(network: &mut Network, node: usize, bytes: usize) {
     let value = "x".repeat(bytes);
     network.request(node, &format!(r#""type":"broadcast","message":"{value}""#));
+}
+
+/// The link from `node` to `peer`, if there is one.
+fn link<'a>(network: &'a Network, node: usize, peer: &str) -> Option<&'a Link<Value>> {
+    let mut links = network.node::<JsonBroadcast>(node).links();
+    links.find(|(name, _)| *name == peer).map(|(_, link)| link)
 }
 
 #[track_caller]
@@ -99,6 +111,74 @@ fn an_announcement_does_not_hold_up_another_nodes_values() {
 }
 
 #[test]
+fn a_deferred_value_is_sent_once_the_announced_time_is_over() {
+    let mut network = after_last_announcement();
+    network.bandwidth = None;
+    broadcast(&mut network, 2, 2);
+    assert_holds_after(&mut network, 5000, 1, 2);
+
+    broadcast(&mut network, 2, LARGE + 1);
+    assert_holds_after(&mut network, 5000, 1, 2);
+    assert_holds_after(&mut network, 4000, 1, 3);
+}
+
+#[test]
+fn a_large_value_gets_round_a_hub_that_dies_during_the_transfer() {
+    let mut network = cluster(4);
+    network.bandwidth = Some(LARGE as u64 / 60);
+    broadcast(&mut network, 2, LARGE);
+    network.run(ms(2000));
+
+    network.isolate(0);
+    network.bandwidth = None;
+    assert_holds_after(&mut network, 4000, 3, 2);
+}
+
+#[test]
+fn a_large_value_gets_round_a_hub_that_only_sends() {
+    let mut network = cluster(4);
+    network.cuts.insert((2, 0));
+    broadcast(&mut network, 2, LARGE);
+    for number in 0..25 {
+        network.write(0, number, 0);
+        network.run(ms(200));
+    }
+    assert_holds_after(&mut network, 500, 3, 27);
+}
+
+#[test]
+fn slow_links_carry_a_large_value_about_once_under_load() {
+    const NODES: usize = 7;
+    // With two hubs, the leaves of the second search for bridges.
+    let cases = [(1, 0, false), (1, 5, false), (1, 5, true), (2, 2, false)];
+    for (hubs, origin, is_shared) in cases {
+        let config = Config {
+            hubs: Some(hubs),
+            ..config(Name::Broadcast)
+        };
+        let mut network = Network::with_config(config, Limits::default(), NODES, ms(5));
+        network.bandwidth = Some(100_000);
+        network.is_shared = is_shared;
+
+        for number in 0..400 {
+            if number == 50 {
+                broadcast(&mut network, origin, LARGE);
+            }
+            network.write(number % NODES, number, 0);
+            network.run(ms(100));
+        }
+        (0..NODES).for_each(|node| assert_holds_after(&mut network, 1000, node, 401));
+
+        let copies = Vec::from_iter(network.bytes.iter().map(|bytes| bytes / LARGE));
+        let most = if hubs == 1 { 1 } else { 2 };
+        assert!(
+            copies.iter().all(|copies| *copies <= most),
+            "{hubs} hubs, from n{origin}, shared {is_shared}: the nodes got {copies:?} copies"
+        );
+    }
+}
+
+#[test]
 fn an_announced_value_is_not_fetched_twice() {
     let mut network = cluster(3);
     network.bandwidth = Some(100_000);
@@ -122,9 +202,7 @@ fn a_slow_backup_link_stays_open_while_it_is_stalled() {
     broadcast(&mut network, 2, LARGE);
     for _ in 0..100 {
         network.run(ms(100));
-        let mut links = network.node::<super::JsonBroadcast>(2).links();
-        let (_, link) = links.find(|(peer, _)| *peer == "n1").unwrap();
-        let is_in_flight = link.unacked() == 1;
+        let is_in_flight = link(&network, 2, "n1").unwrap().unacked() == 1;
         assert!(is_in_flight || network.nodes[1].items() == 3);
     }
     assert_holds_after(&mut network, 30_000, 1, 3);
@@ -199,9 +277,72 @@ fn new_values_do_not_wait_for_a_comparison() {
         network.run(ms(10));
     }
 
-    let mut links = network.node::<super::JsonBroadcast>(3).links();
-    let (_, link) = links.find(|(peer, _)| *peer == "n1").unwrap();
+    let link = link(&network, 3, "n1").unwrap();
     assert!(link.needs_digest(), "n3 should still be comparing");
+}
+
+/// Delays the messages of `peer` as if it were computing a digest, and checks that `node` waits.
+#[track_caller]
+fn assert_waits_for_digest(network: &mut Network, node: usize, peer: usize) {
+    network.distances.insert(peer, ms(100));
+    for _ in 0..100 {
+        network.run(ms(10));
+        let link = link(network, node, &format!("n{peer}")).unwrap();
+        assert!(!link.is_suspect(), "n{node} should wait for n{peer}");
+    }
+}
+
+#[test]
+fn a_new_backup_hub_gets_time_to_compute_its_digest() {
+    let mut network = cluster(3);
+    network.isolate(0);
+    broadcast(&mut network, 2, 2);
+    while !link(&network, 2, "n1").is_some_and(Link::needs_digest) {
+        assert!(network.now.as_micros() < 20_000_000, "n2 should find n1");
+        network.run(ms(1));
+    }
+    assert_waits_for_digest(&mut network, 2, 1);
+}
+
+/// Three idle nodes with journals, whose digests are long enough to be hashed.
+fn large_set_with_journals() -> Network {
+    let mut network = Network::with_journals(Name::Broadcast, 1, &[b"", b"", b""]);
+    for number in 0..SET {
+        let value = sparse_integer(number);
+        network.request(0, &format!(r#""type":"broadcast","message":{value}"#));
+    }
+    assert_holds_after(&mut network, 10_000, 2, SET);
+    network
+}
+
+#[test]
+fn a_neighbour_gets_time_to_compute_a_hash() {
+    let mut network = large_set_with_journals();
+    network.restart(1);
+    assert_waits_for_digest(&mut network, 0, 1);
+}
+
+#[test]
+fn a_digest_is_computed_only_after_a_change() {
+    let mut network = large_set_with_journals();
+    let sync_hub = |network: &mut Network| {
+        network.restart(1);
+        network.run(ms(5000));
+        let hub = network.node::<JsonBroadcast>(0).running().unwrap();
+        hub.own_digest.clone().expect("the hub should have synced")
+    };
+
+    let mut last = sync_hub(&mut network);
+    assert!(Arc::ptr_eq(&last, &sync_hub(&mut network)));
+
+    // One new value comes from a client, and one from a neighbour.
+    for node in [0, 2] {
+        broadcast(&mut network, node, node);
+        network.run(ms(1000));
+        let next = sync_hub(&mut network);
+        assert!(next.hash != last.hash, "a value from n{node} should count");
+        last = next;
+    }
 }
 
 #[test]
