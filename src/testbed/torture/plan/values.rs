@@ -66,7 +66,7 @@ impl Substitutes {
     }
 
     /// Gives an integer a substitute, unless it has one.
-    fn insert(&mut self, integer: i64, text: String) {
+    pub(super) fn insert(&mut self, integer: i64, text: String) {
         if self.text(integer).is_none() {
             self.integers.insert(text.clone(), integer);
             self.texts.insert(integer, text);

@@ -18,9 +18,9 @@ use hubcast::workload::txn::Txn;
 use hubcast::workload::{Name, Workload};
 
 use super::Run;
-use super::traffic::{KEY_FILLER, VALUE_FILLER};
+use super::traffic::KEY_FILLER;
 use crate::sim::nodes::cluster::downcast;
-use crate::torture::plan::{Call, Fault, REQUEST_BYTES, Stream};
+use crate::torture::plan::{Call, Fault, REQUEST_BYTES, Stream, VALUE_FILLER};
 use crate::torture::statistics::Counter;
 use crate::torture::violation::{BulkData, Storage, Violation};
 
@@ -39,6 +39,9 @@ const JOURNAL_FACTOR: usize = 5;
 /// How many digests (summaries of what a node has) a link may carry in each direction while a node
 /// catches up. Each may list every key.
 const MAX_DIGESTS: usize = 5;
+
+/// How many copies of a large value a node may be sent over slow links.
+const MAX_COPIES: usize = 2;
 
 /// A split has to last this long for the search to outweigh the failover.
 const LONG_SPLIT: Duration = Duration::from_secs(60);
@@ -69,7 +72,7 @@ impl BulkBytes {
     }
 }
 
-/// The bulk data that has been sent since the fault ended.
+/// The bulk data that has been sent since the fault ended, or in all if there is none.
 #[derive(Debug, Default)]
 pub struct CatchUp {
     /// By source and destination.
@@ -83,6 +86,12 @@ impl CatchUp {
         total.values += sent.values;
         total.keys += sent.keys;
         *total
+    }
+
+    /// The bytes of values that all nodes together have sent to `dest`.
+    fn values_sent_to(&self, dest: usize) -> usize {
+        let links = self.carried.iter().filter(|((_, to), _)| *to == dest);
+        links.map(|(_, sent)| sent.values).sum()
     }
 }
 
@@ -255,6 +264,25 @@ impl Run<'_> {
             Name::Txn => longest_queue::<Txn>(node),
             _ => None,
         }
+    }
+
+    /// Checks that slow links do not multiply the plan's large value, which `line` may carry.
+    pub(super) fn check_copies(
+        &mut self,
+        src: usize,
+        dest: usize,
+        line: &[u8],
+    ) -> Result<(), Violation> {
+        let Some(bytes) = self.plan.large_value_bytes else {
+            return Ok(());
+        };
+
+        self.catch_up.add(src, dest, BulkBytes::in_line(line));
+        let copies = self.catch_up.values_sent_to(dest) / bytes;
+        if copies > MAX_COPIES {
+            return Err(Violation::TooManyCopies { dest, copies });
+        }
+        Ok(())
     }
 
     /// Checks that a node which returns from a fault is not sent the same data again and again.

@@ -12,11 +12,8 @@ use hubcast::workload::Name;
 
 use crate::sim::nodes::cluster;
 use crate::support::rng::Rng;
-use crate::torture::plan::{BULK_KEY_BYTES, Call, Plan};
+use crate::torture::plan::{BULK_KEY_BYTES, Call, Plan, VALUE_FILLER};
 use crate::torture::violation::Violation;
-
-/// The filler character for bulk values. It appears nowhere else, so copies can be counted.
-pub const VALUE_FILLER: u8 = b'#';
 
 /// The filler character for bulk keys.
 pub const KEY_FILLER: u8 = b'%';
