@@ -48,6 +48,9 @@
 //! **Changing links:** in some runs, a fault lasts for most of an hour, and the working links
 //! change every few minutes. Connected nodes must converge within a minute of each change.
 //!
+//! **Slow links:** in some runs, nothing fails, but one value takes seconds to cross each link. No
+//! node may be sent it more than twice.
+//!
 //! **Limits:** about half of the runs shrink a random subset of the node's
 //! [limits](hubcast::limits), so that short runs reach them. The time limits grow accordingly.
 //!
@@ -257,6 +260,16 @@ mod tests {
                 total.limits[limit] > 0,
                 "some run should reach the limit {limit:?}:\n{total}"
             );
+        }
+    }
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn slow_links_do_not_multiply_a_large_value() {
+        let plans = (0..).map(|seed| Plan::draw_for(Some(Name::Broadcast), seed));
+        let plans = plans.filter(|plan| plan.large_value_bytes.is_some());
+        for plan in plans.take(full_or_reduced(40, 10)) {
+            assert_eq!(run(&plan).map(|_| ()), Ok(()), "seed {}", plan.seed);
         }
     }
 

@@ -128,9 +128,9 @@ impl Plan {
         let rng = &mut Rng::new(seed, "torture");
         let mut plan = Plan::draw_cluster(seed, rng);
 
-        // Three kinds of plan return early, so that no other faults loosen their time limits:
-        // continuous ("steady") load with at most one fault, a single partition, and links that
-        // keep changing.
+        // Four kinds of plan return early, so that no other faults loosen their limits:
+        // continuous ("steady") load with at most one fault, a single partition, links that keep
+        // changing, and slow links.
         let is_steady = plan.draw_steady(workload, &mut Rng::new(seed, "steady"));
         if is_steady {
             return plan;
@@ -142,7 +142,7 @@ impl Plan {
 
         plan.draw_workload(workload, &mut Rng::new(seed, "workload"));
         let has_changing_links = plan.draw_changing_links(&mut Rng::new(seed, "changing links"));
-        if has_changing_links {
+        if has_changing_links || plan.draw_slow_links(&mut Rng::new(seed, "slow links")) {
             return plan;
         }
 

@@ -24,6 +24,7 @@ mod limits;
 mod load;
 mod operator;
 mod shrink;
+mod slow_links;
 mod steady;
 mod time_limits;
 mod values;
@@ -32,6 +33,7 @@ pub use limits::REQUEST_BYTES;
 pub use load::{BULK_KEY_BYTES, Call, Stream};
 pub use operator::Resize;
 pub use shrink::shrink;
+pub use slow_links::VALUE_FILLER;
 pub use time_limits::{CHANGED_LINKS_LIMIT, CLIENT_TIMEOUT};
 pub use values::Substitutes;
 
@@ -90,6 +92,9 @@ pub struct Plan {
     /// Whether the only fault is a long series of partial partitions, in a small cluster with
     /// default settings. Connected nodes must then converge within a minute of each change.
     pub has_changing_links: bool,
+    /// The size of the one large value in a run whose links are slow, but never fail. No node may
+    /// be sent that value more than twice.
+    pub large_value_bytes: Option<usize>,
 }
 
 /// The bandwidth of the links between nodes.

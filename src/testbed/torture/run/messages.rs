@@ -79,6 +79,7 @@ impl Run<'_> {
         if let Some(packet) = packet {
             self.statistics[Counter::Messages] += 1;
             self.check_catch_up(src, packet.dest, line)?;
+            self.check_copies(src, packet.dest, line)?;
             self.transmit(packet);
         }
         Ok(())

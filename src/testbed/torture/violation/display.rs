@@ -252,6 +252,10 @@ impl Display for Violation {
                 f,
                 "{dropped} messages have run into the split since {since} s; {bound} are allowed"
             ),
+            Self::TooManyCopies { dest, copies } => write!(
+                f,
+                "n{dest} has been sent the large value {copies} times, although no link has failed"
+            ),
             Self::StorageTooLarge {
                 node,
                 storage,

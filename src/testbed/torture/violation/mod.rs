@@ -218,6 +218,8 @@ pub enum Violation {
         since: Instant,
         bound: usize,
     },
+    /// Links that are merely slow bring a node at most one spare copy of a value.
+    TooManyCopies { dest: usize, copies: usize },
     /// What a node stores is bounded by the size of the state and by the limits.
     StorageTooLarge {
         node: usize,
