@@ -28,10 +28,11 @@ impl Plan {
             return false;
         }
 
-        // The nodes expect a link to carry at least 64 KiB a second.
+        // The nodes expect a link to carry at least 64 KiB a second. If links shared that, a
+        // transfer would silence the receiver's other links with no announcement.
         let bandwidth = Bandwidth {
             bytes_per_second: 1000 * (70 + rng.below(60)),
-            is_shared: rng.chance(0.3),
+            is_shared: false,
             start: Instant::ZERO,
         };
         let bytes = (bandwidth.bytes_per_second * (2 + rng.below(7))) as usize;
