@@ -10,6 +10,7 @@ use std::io::Write;
 use std::process::Command;
 
 use hubcast::json::Json;
+use hubcast::message::BYTE_ORDER_MARK;
 use random::Random;
 
 const STAR: &[&str] = &[env!("CARGO_BIN_EXE_star")];
@@ -180,6 +181,7 @@ fn check_scripts(node: &[&str]) {
 
     let mut script = Script::new("n1");
     script.broadcast(&format!(r#""{}""#, "x".repeat(1 << 20)), Some(12));
+    script.input.extend(BYTE_ORDER_MARK);
     script.check(node);
 }
 
@@ -202,6 +204,17 @@ fn the_python_star_agrees_with_the_rust_star() {
         receiver.values = sender.values.clone();
         receiver.input.extend(sender.check(leaf));
         receiver.check(hub);
+    }
+
+    // A restarted leaf gets an old ack before it has sent its first value.
+    let mut script = Script::new("n1");
+    script.broadcast("7", None);
+    let old_ack = r#"{"type":"delta","offset":0,"values":[],"ack":1}"#;
+    let input = &mut script.input;
+    writeln!(input, r#"{{"src":"n0","dest":"n1","body":{old_ack}}}"#).unwrap();
+    for node in [STAR, PYTHON] {
+        let output = run(node, input);
+        assert!(output.contains(r#""values":[7]"#), "{}: {output}", node[0]);
     }
 }
 
