@@ -25,8 +25,8 @@ impl Options {
     /// tests somebody else's node. `--nemesis-kind` can select the others.
     pub fn has_jepsens_partitions(&self) -> bool {
         let mimics_maelstrom = matches!(self.job, Job::Test | Job::Challenge(_));
-        let is_users_node = self.nodes.bin.as_ref().is_some_and(|it| !it.is_built_in());
-        self.faults.kind.is_none() && (mimics_maelstrom || is_users_node)
+        let is_users_node = || self.nodes.bin.as_ref().is_some_and(|it| !it.is_ours());
+        self.faults.kind.is_none() && (mimics_maelstrom || is_users_node())
     }
 
     /// Whether to pick a seed whose partitions separate nodes. `test` does this, where possible,

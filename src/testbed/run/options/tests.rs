@@ -229,4 +229,14 @@ fn our_own_nodes_get_the_same_partitions_on_either_clock() {
         assert!(!options(&format!("partition {args}")).has_jepsens_partitions());
     }
     assert!(options("partition --bin ./node").has_jepsens_partitions());
+
+    crate::tests::in_scratch_dir(|dir| {
+        let edited = dir.join("edited");
+        std::fs::create_dir_all(dir).unwrap();
+        std::fs::write(&edited, hubcast::SIGNATURE).unwrap();
+
+        let mut options = options("partition");
+        options.nodes.bin = Some(crate::sim::nodes::program::Program::resolve(edited));
+        assert!(!options.has_jepsens_partitions());
+    });
 }

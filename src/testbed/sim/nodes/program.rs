@@ -73,6 +73,11 @@ impl Program {
         matches!(self.kind, Kind::Flood | Kind::Star)
     }
 
+    /// Whether this is one of this project's nodes, even if the user has edited or moved it.
+    pub fn is_ours(&self) -> bool {
+        self.is_built_in() || contains(self, &hubcast::SIGNATURE)
+    }
+
     /// A note for the user if this is a built-in node, and the current directory has a different
     /// source file of that name. Their edits have no effect on the built-in one.
     pub fn describe_other_source(&self) -> Option<String> {
