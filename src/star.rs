@@ -136,6 +136,7 @@ impl Star {
     ) -> Result<(), String> {
         let json = message::parse(line)?;
         let message = Message::read(&json)?;
+        // Replying to a reply could start an endless exchange.
         if message.is_reply {
             return Err("a reply, but this node sends no requests".into());
         }
@@ -158,6 +159,7 @@ impl Star {
         }
 
         let reply = match kind {
+            // A repeated `init` must not reset the links.
             "init" if !self.id.is_empty() => "init_ok",
             "init" => {
                 let nodes = body.list("node_ids", "a string", Json::as_str)?;
@@ -181,9 +183,9 @@ impl Star {
             _ => return Err(ErrorCode::NotSupported.because("unknown message type")),
         };
 
-        message.reply(out, &self.id, reply, |body| {
+        message.reply(out, &self.id, reply, |fields| {
             if kind == "read" {
-                body.list("messages", &self.values, Value::encode);
+                fields.list("messages", &self.values, Value::encode);
             }
         });
         Ok(())
@@ -273,11 +275,11 @@ impl Star {
             // Include the unacknowledged values, even if only our ack is due. The message then
             // supersedes all earlier ones, so it does not matter whether they arrived.
             let values = link.next_values();
-            message::write(out, &self.id, &link.neighbour, |body| {
-                body.word("type", "delta");
-                body.int("offset", link.acked as i64);
-                body.list("values", values, Value::encode);
-                body.int("ack", link.received as i64);
+            message::write(out, &self.id, &link.neighbour, |fields| {
+                fields.word("type", "delta");
+                fields.int("offset", link.acked as i64);
+                fields.list("values", values, Value::encode);
+                fields.int("ack", link.received as i64);
             });
 
             let count = values.len();
@@ -314,6 +316,7 @@ fn main() -> io::Result<()> {
     let clock = || Instant::ZERO + start.elapsed();
 
     loop {
+        // If the deadline has passed, the difference is zero.
         let wait = star.poll_timeout().map(|deadline| deadline - clock());
         let arrival = input.wait_and_read(wait, &mut log)?;
 
