@@ -67,6 +67,8 @@ const explainFields = (i, from, to) => {
     group: `${from} is outside the root\u2019s group. This is the position of the first node in its own.`,
     joined: `The other groups that ${from} reaches over a bridge.`,
     unreached: `The nodes that ${from} cannot reach, as pairs of first and last position.`,
+    adopted: `The nodes that have taken ${from}, or a node below it, as their backup hub.`,
+    defer: 'For how long backup links should hold back large items, which a slow link may yet deliver, in milliseconds.',
     watch: `Another neighbour of ${from} may be missing an item, so ${to} checks now and then that ${from} is alive.`,
     next: `The next slot: the time until ${from}\u2019s next batch is flushed, in milliseconds. Items that arrive before are part of this batch.`,
     every: 'The time between two slots after that, in milliseconds.',
