@@ -29,6 +29,9 @@ enum Habit {
     FailsThenAcknowledges,
     /// The same, but the acknowledgement waits for the next request.
     FailsThenAcknowledgesLater,
+    /// Holds back its reply to the first read, replies to every broadcast with an indefinite error,
+    /// and sends the held reply once another client appears.
+    RepliesToOldRead,
     /// Panics unless each client counts from 1 without gaps.
     ChecksIds,
 }
@@ -45,6 +48,8 @@ struct Beginner {
     last_ids: BTreeMap<String, i64>,
     /// A reply that waits for the next request.
     held_back: Vec<u8>,
+    /// The first read's client and `msg_id`, until it gets a reply.
+    old_read: Option<(String, i64)>,
 }
 
 impl Node for Beginner {
@@ -54,8 +59,13 @@ impl Node for Beginner {
         let kind = text(field(&message, "type"));
         let mut id = int(field(&message, "msg_id"));
         self.received += 1;
+        let is_first_of_kind = !self.senders.contains_key(&kind);
         self.senders.entry(kind.clone()).or_insert(client.clone());
         out.append(&mut self.held_back);
+        if let Some((reader, id)) = self.old_read.take_if(|(reader, _)| *reader != client) {
+            let reply = format!(r#""type":"read_ok","messages":[],"in_reply_to":{id}"#);
+            send(out, &name, &reader, &reply);
+        }
 
         let is_third_broadcast = kind == "broadcast" && self.values.len() == 2;
         let error = format!(r#""type":"error","code":13,"in_reply_to":{id}"#);
@@ -67,6 +77,13 @@ impl Node for Beginner {
                 let ack = format!(r#""type":"broadcast_ok","in_reply_to":{id}"#);
                 send(&mut self.held_back, &name, &client, &ack);
                 return send(out, &name, &client, &error);
+            }
+            Habit::RepliesToOldRead if kind == "broadcast" => {
+                return send(out, &name, &client, &error);
+            }
+            Habit::RepliesToOldRead if kind == "read" && is_first_of_kind => {
+                self.old_read = Some((client, id));
+                return;
             }
             Habit::ChecksIds => {
                 let last = self.last_ids.insert(client.clone(), id).unwrap_or(0);
@@ -199,6 +216,13 @@ fn a_client_is_closed_only_when_the_next_operation_begins() {
     assert_eq!(early, Ok(()));
 
     let _ = run_and_inspect(Habit::FailsThenAcknowledgesLater, "broadcast", |run| {
+        assert_eq!(run.unread.len(), 1, "n0 should be silenced");
+    });
+}
+
+#[test]
+fn a_reply_to_any_request_of_a_closed_client_silences_the_node() {
+    let _ = run_and_inspect(Habit::RepliesToOldRead, "broadcast", |run| {
         assert_eq!(run.unread.len(), 1, "n0 should be silenced");
     });
 }

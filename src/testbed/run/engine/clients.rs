@@ -61,8 +61,8 @@ pub struct Client {
     pub final_requests: usize,
     /// The last reply that did not match the pending request, with the reason.
     pub unmatched: Option<String>,
-    /// Its last request, if that was abandoned and no operation has begun since.
-    pub abandoned: Option<(RequestId, Abandoned)>,
+    /// Its last request, if it has been replaced since and has not begun another operation.
+    pub last_before_closing: Option<RequestId>,
 }
 
 /// A request that has neither completed nor timed out.
@@ -81,7 +81,7 @@ pub struct FirstRequests {
     pub ignored: BTreeMap<usize, Operation>,
 }
 
-/// A request whose outcome is unknown.
+/// A request that has timed out, or whose reply left its outcome unknown.
 #[derive(Clone, Copy, Debug)]
 pub struct Abandoned {
     pub sent: Instant,
@@ -101,8 +101,9 @@ pub enum Doubt {
 pub struct Clients {
     all: Vec<Client>,
     pub addresses: Addresses,
-    /// The abandoned requests whose client Maelstrom would have closed by now.
-    pub closed: BTreeMap<RequestId, Abandoned>,
+    pub abandoned: BTreeMap<RequestId, Abandoned>,
+    /// The last request from each address that Maelstrom would have closed by now.
+    closed: BTreeSet<RequestId>,
     pub first_requests: FirstRequests,
     nodes: usize,
     /// How many clients run operations (`--concurrency`).
@@ -139,7 +140,7 @@ impl Clients {
                 address,
                 final_requests: 0,
                 unmatched: None,
-                abandoned: None,
+                last_before_closing: None,
             });
         }
 
@@ -152,7 +153,8 @@ impl Clients {
         Clients {
             all,
             addresses,
-            closed: BTreeMap::new(),
+            abandoned: BTreeMap::new(),
+            closed: BTreeSet::new(),
             first_requests: FirstRequests::default(),
             nodes: options.nodes.count,
             workers: options.clients(),
@@ -191,13 +193,32 @@ impl Clients {
         self[client].address = self.addresses.open(Purpose::Operations { client });
     }
 
-    /// Closes the address of the client's abandoned request, if it has one.
+    /// The last request from the client's current address.
+    pub fn last_request_of(&self, client: usize) -> RequestId {
+        self.addresses.last_request(self[client].address)
+    }
+
+    /// Closes the client's previous address, if it has just been replaced.
     ///
     /// Jepsen does this only as the next operation begins (`ClientWorker.invoke!`). Until then, a
     /// reply to that address is harmless.
-    pub fn close_abandoned(&mut self, client: usize) {
-        let abandoned = self[client].abandoned.take();
-        self.closed.extend(abandoned);
+    pub fn close_previous_address(&mut self, client: usize) {
+        let last_request = self[client].last_before_closing.take();
+        self.closed.extend(last_request);
+    }
+
+    /// Whether a message to `address`, with this `in_reply_to`, goes to a closed client.
+    pub fn is_closed(&self, address: Address, in_reply_to: Option<i64>) -> bool {
+        let Purpose::Operations { client } = self.addresses.purpose(address) else {
+            return false;
+        };
+
+        // A story's client goes on under its old name, so only the request tells the two apart.
+        if self[client].address == address {
+            return in_reply_to
+                .is_some_and(|msg_id| self.closed.contains(&RequestId { address, msg_id }));
+        }
+        self.closed.contains(&self.addresses.last_request(address))
     }
 
     /// Allocates the next position in the history.

@@ -43,11 +43,31 @@ impl Engine<'_> {
             self.add_link_counters(src, address, body);
             return Ok(());
         }
-        let Some(msg_id) = self.read_in_reply_to(src, address, body) else {
-            return Ok(());
-        };
 
-        let id = RequestId { address, msg_id };
+        let msg_id = self.read_in_reply_to(src, address, body);
+        let id = msg_id.map(|msg_id| RequestId { address, msg_id });
+        // This very reply may close the address, and is then still in time.
+        let was_closed = self.clients.is_closed(address, msg_id);
+        if let Some(id) = id {
+            self.dispatch_reply(now, src, id, body)?;
+        }
+
+        if was_closed {
+            let request = id.and_then(|id| self.clients.abandoned.get(&id).copied());
+            self.handle_late_reply(now, src, address, request, body)?;
+        }
+        Ok(())
+    }
+
+    /// Passes a reply that names the request `id` to whoever uses that request's address.
+    fn dispatch_reply(
+        &mut self,
+        now: Instant,
+        src: usize,
+        id: RequestId,
+        body: &Json<'_>,
+    ) -> Result<(), Failure> {
+        let RequestId { address, msg_id } = id;
         match self.clients.addresses.purpose(address) {
             Purpose::Init { client }
             | Purpose::Topology { client }
@@ -105,8 +125,7 @@ impl Engine<'_> {
     }
 
     /// Handles a reply to one of `client`'s addresses, present or past. `id` is the request that
-    /// the reply names. The reply either completes the client's pending request, or is late (the
-    /// client gave up on the request, and the address is closed), or else is a *stray*.
+    /// the reply names. The reply either completes the client's pending request, or is a *stray*.
     fn match_reply(
         &mut self,
         now: Instant,
@@ -135,10 +154,6 @@ impl Engine<'_> {
             }
             return self.complete_request(now, client, request, body);
         }
-
-        if let Some(&abandoned) = self.clients.closed.get(&id) {
-            return self.handle_late_reply(now, src, id.address, abandoned, body);
-        }
         self.handle_stray_reply(src, client, id, body)
     }
 
@@ -157,7 +172,7 @@ impl Engine<'_> {
         let purpose = addresses.purpose(id.address);
         let was_requested = addresses.has_sent(id);
         if was_requested && matches!(purpose, Purpose::Operations { .. }) {
-            // A second reply is harmless, and so is a late one to a client that is still open.
+            // A second or a late reply is harmless, as long as the client is still open.
             return Ok(());
         }
 
@@ -269,7 +284,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Handles a reply to a client that has given up on the `request` and has been closed.
+    /// Handles a message to a client that has been closed. `request` is the abandoned request that
+    /// it replies to, if there is one.
     ///
     /// After such a reply, Maelstrom ignores all of the node's output. A run that imitates
     /// Maelstrom's quirks does the same, and any other run only notes the problem. Nothing happens
@@ -279,10 +295,10 @@ impl Engine<'_> {
         now: Instant,
         node: usize,
         client: Address,
-        request: Abandoned,
+        request: Option<Abandoned>,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
-        if self.is_lateness_excused(node, request.sent) {
+        if request.is_some_and(|request| self.is_lateness_excused(node, request.sent)) {
             return Ok(());
         }
         let text = self.describe_late_reply(now, node, client, request, body);
@@ -300,7 +316,7 @@ impl Engine<'_> {
         // Skip that if another node is already ignored, which may itself have delayed the reply.
         let is_first_ignored_node = self.counts.unread_nodes.is_empty();
         if is_first_ignored_node {
-            self.counts.late_reply = Some(Timeout {
+            self.counts.late_reply = request.map(|request| Timeout {
                 node,
                 period: request.sent..now,
                 is_final: false,
@@ -331,9 +347,15 @@ impl Engine<'_> {
         now: Instant,
         node: usize,
         client: Address,
-        request: Abandoned,
+        request: Option<Abandoned>,
         body: &Json<'_>,
     ) -> String {
+        let name = &self.node_ids[node];
+        let kind = type_of(body).unwrap_or("message");
+        let Some(request) = request else {
+            return format!("{name} sent {client} its {kind} after that client had closed");
+        };
+
         let was_paused = !self.faults.slots[node].was_up_since(request.sent);
         let when = match request.doubt {
             Doubt::Timeout if was_paused => {
@@ -343,8 +365,6 @@ impl Engine<'_> {
             Doubt::Reply => "but its first reply had made that client close",
         };
 
-        let name = &self.node_ids[node];
-        let kind = type_of(body).unwrap_or("a message");
         let after = (now - request.sent).as_secs_f64();
         format!("{name} sent {client} its {kind} for a request made {after:.1} s earlier, {when}")
     }

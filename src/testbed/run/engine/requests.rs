@@ -70,7 +70,7 @@ impl Engine<'_> {
     /// Counts and records an operation that sends no request, such as a client's deliberate crash.
     /// It begins and ends at the same moment.
     fn complete_locally(&mut self, client: usize, operation: &Operation) -> Result<(), Failure> {
-        self.clients.close_abandoned(client);
+        self.clients.close_previous_address(client);
 
         let now = self.host.now();
         self.counts.ops += 1;
@@ -194,7 +194,7 @@ impl Engine<'_> {
     /// Counts and records the start of an operation, and tells the workload.
     fn begin_operation(&mut self, operation: &Operation, src: Address) -> Result<(), Failure> {
         let client = operation.client;
-        self.clients.close_abandoned(client);
+        self.clients.close_previous_address(client);
 
         let has_new_address = src != Address(client);
         self.recording
@@ -375,6 +375,7 @@ impl Engine<'_> {
         // The request may still take effect, which only matters if it changes something.
         if operation.is_idempotent {
             counts.outcomes.failed += 1;
+            self.note_abandoned(operation, Doubt::Timeout);
         } else {
             counts.outcomes.indeterminate += 1;
             self.abandon(operation, Doubt::Timeout);
@@ -394,21 +395,27 @@ impl Engine<'_> {
     /// Abandons a request whose outcome is unknown. In most workloads, a new client takes over, and
     /// Maelstrom closes the old one when the next operation begins.
     pub(super) fn abandon(&mut self, operation: &Operation, doubt: Doubt) {
-        if !self.load.profile().has_reusable_clients {
-            let address = self.clients[operation.client].address;
-            let id = self.clients.addresses.last_request(address);
-            let sent = operation.begun.time;
-            self.clients[operation.client].abandoned = Some((id, Abandoned { sent, doubt }));
-        }
+        self.note_abandoned(operation, doubt);
         self.replace_client(operation.client);
+    }
+
+    /// Remembers the operation's last request, to describe a reply that may yet come.
+    fn note_abandoned(&mut self, operation: &Operation, doubt: Doubt) {
+        let id = self.clients.last_request_of(operation.client);
+        let sent = operation.begun.time;
+        self.clients.abandoned.insert(id, Abandoned { sent, doubt });
     }
 
     /// Starts a client afresh after an unknown outcome or a crash.
     pub(super) fn replace_client(&mut self, client: usize) {
         self.load.handle_replacement(client);
+        if self.load.profile().has_reusable_clients {
+            return;
+        }
 
+        self.clients[client].last_before_closing = Some(self.clients.last_request_of(client));
         // A story's clients keep their names, so that a reader can follow them.
-        if !self.load.profile().has_reusable_clients && !self.is_story() {
+        if !self.is_story() {
             self.clients.readdress(client);
         }
     }
