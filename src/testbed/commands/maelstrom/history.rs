@@ -17,7 +17,8 @@ use crate::workloads::Profile;
 /// The findings in `history.edn`.
 #[derive(Debug, Default)]
 pub struct History {
-    /// For each `:f`, the first operation with an exception, and the first with only an error.
+    /// For each `:f`, the first operation that timed out, the first with any other exception, and
+    /// the first with only an error.
     pub failures: Vec<Json<'static>>,
     /// For each `:f` with an error, how many operations timed out.
     pub timeouts: BTreeMap<String, u64>,
@@ -47,14 +48,15 @@ impl History {
         let is_alike = |other: &Json<'_>| {
             text_of(other, "f") == text_of(operation, "f")
                 && other.get("exception").is_some() == operation.get("exception").is_some()
+                && has_timed_out(other) == has_timed_out(operation)
         };
-        let Some(error) = operation.get("error") else {
+        if operation.get("error").is_none() {
             return;
-        };
+        }
 
         let function = text_of(operation, "f").into();
         let timeouts = self.timeouts.entry(function).or_default();
-        if error.as_str() == Some("net-timeout") {
+        if has_timed_out(operation) {
             *timeouts += 1;
         }
         if !self.failures.iter().any(is_alike) {
@@ -91,12 +93,43 @@ impl History {
 
     /// Describes the first error of this kind of operation.
     pub fn describe_error(&self, function: &str) -> Option<String> {
-        let error = self
-            .failures_of(function)
-            .find_map(|operation| operation.get("error"))?;
-        Some(match error.as_str() {
-            Some("net-timeout") => "the first failure was a timeout".into(),
-            _ => format!("the first error was {}", clip(&error.to_string())),
+        let mut failures = self.failures_of(function);
+        let (operation, error) = failures.find_map(|it| Some((it, it.get("error")?)))?;
+        Some(if has_timed_out(operation) {
+            "the first failure was a timeout".into()
+        } else {
+            format!("the first error was {}", clip(&error.to_string()))
         })
+    }
+}
+
+/// Whether an operation's error is a timeout. The clients of counters and sets do not catch one, so
+/// Jepsen records the exception's message instead of `:net-timeout`.
+fn has_timed_out(operation: &Json<'_>) -> bool {
+    matches!(
+        text_of(operation, "error"),
+        "net-timeout" | "indeterminate: Client read timeout"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timeouts_are_counted_in_both_of_maelstroms_forms() {
+        let mut history = History::default();
+        for error in [
+            "\"indeterminate: Client read timeout\"",
+            ":net-timeout",
+            "[:crash \"timeout\"]",
+        ] {
+            let line = format!("{{:type :info, :f :add, :error {error}}}");
+            history.add_failure(&edn::parse(&line).unwrap());
+        }
+
+        assert_eq!(history.timeouts["add"], 2);
+        let first = history.describe_error("add");
+        assert_eq!(first.as_deref(), Some("the first failure was a timeout"));
     }
 }

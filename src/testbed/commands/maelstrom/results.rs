@@ -112,8 +112,12 @@ fn read_kinds(options: &Options, results: &Json<'_>, history: &History) -> Vec<K
         return Vec::new();
     };
 
-    let profile = options.create_load().profile();
-    let read = |kind| read_kind(kind, by_function, history, profile);
+    let load = options.create_load();
+    let (profile, timeout) = (load.profile(), load.timeout(options.network.latency));
+    let read = |kind| KindCounts {
+        timeout: timeout.unwrap_or(CLIENT_TIMEOUT),
+        ..read_kind(kind, by_function, history, profile)
+    };
     profile.kinds().map(read).collect()
 }
 
@@ -141,7 +145,6 @@ fn read_kind(
         role: kind.role(),
         begun: count("count"),
         refused: history.describe_rejection(function, profile),
-        timeout: CLIENT_TIMEOUT,
         ..KindCounts::default()
     };
     counts.outcomes.ok = count("ok-count");
@@ -379,6 +382,14 @@ mod tests {
         let result = read_results(&options, &parse(edn).unwrap(), History::default());
         let expected = "none of the 9 poll operations succeeded: see Maelstrom's history.txt";
         assert_eq!(result.unwrap().problem_texts(), [expected]);
+    }
+
+    #[test]
+    fn lin_kv_has_its_own_shorter_timeout() {
+        let edn = parse("{:stats {:by-f {}}, :net {:servers {}}, :valid? true}").unwrap();
+        let options = run_options("workload lin-kv --latency 0");
+        let result = read_results(&options, &edn, History::default()).unwrap();
+        assert_eq!(result.counts.kinds[0].timeout.as_secs(), 1);
     }
 
     #[test]
