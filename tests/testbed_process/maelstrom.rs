@@ -211,6 +211,28 @@ fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
 }
 
 #[test]
+fn jepsen_log_and_history_txt_have_the_operations_and_the_faults() {
+    let args = "test -w broadcast --virtual --time-limit 6 --nemesis partition";
+    run(0, "nemesis-ops", args);
+    let file = |name| read(&format!("nemesis-ops/target/runs/test-broadcast/{name}"));
+
+    let history = file("history.txt");
+    history.assert_contains_all(&[
+        ":nemesis\t:info\t:start-partition\t[:isolated {\"n",
+        ":nemesis\t:info\t:stop-partition\t:network-healed\n",
+    ]);
+
+    let log = file("jepsen.log");
+    let (prefixes, ops): (Vec<_>, Vec<_>) = log
+        .lines()
+        .filter_map(|line| line.split_once("] jepsen.util: "))
+        .unzip();
+    assert_eq!(ops, Vec::from_iter(history.lines()));
+    let times = prefixes.iter().map(|it| it.split_once("{GMT}").unwrap().0);
+    assert!(times.is_sorted(), "the log should be in order of time");
+}
+
+#[test]
 fn a_node_crash_logs_the_reason_and_writes_no_results() {
     let node = write_node("dying", "read line; echo oops >&2; exit 3");
     let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");

@@ -142,7 +142,7 @@ impl Trigger {
 }
 
 impl NodeChange {
-    fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             NodeChange::Kill => "kill",
             NodeChange::Start => "start",

@@ -144,6 +144,14 @@ impl Line {
         Some(self.split_time()?.0)
     }
 
+    /// Whether this line of `messages.jsonl` has the event `name`, without parsing all of it.
+    pub fn is_event(&self, name: &str) -> bool {
+        self.split_time()
+            .and_then(|(_, rest)| rest.strip_prefix(b",\"event\":\""))
+            .and_then(|rest| rest.strip_prefix(name.as_bytes()))
+            .is_some_and(|rest| rest.starts_with(b"\""))
+    }
+
     /// The line's text, with its timestamp made relative to `begin`.
     pub fn text_since(&self, begin: Instant) -> String {
         match self.split_time() {

@@ -1,4 +1,5 @@
-//! `history.txt` and `history.edn`: the operations from `history.jsonl` in Jepsen's notation.
+//! The operations from `history.jsonl`, and the [faults](super::nemesis), in Jepsen's notation.
+//! They go to `history.txt`, to `history.edn`, and with the time of day to `jepsen.log`.
 //!
 //! ```text
 //! 0 :invoke :read nil
@@ -17,12 +18,16 @@ use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
+use std::time::Duration;
 
-use super::Edn;
+use super::nemesis::{self, NemesisOp};
+use super::{Edn, LOG};
 use crate::recording::HISTORY;
 use crate::recording::event::{RunEvent, Stage, text_of};
 use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::{Entry, Stream};
+use crate::report::store::timestamp;
+use crate::run::result::RunResult;
 use crate::workloads::errors::find_error;
 use hubcast::json::{self, Json};
 use hubcast::time::Instant;
@@ -36,55 +41,117 @@ const MAX_LENGTH: usize = 256 << 20;
 /// The placeholder for a `history.txt` that would be too large.
 const TOO_LONG: &str = "The history is too long for this form. history.jsonl has all of it.\n";
 
-/// Converts the run's `history.jsonl` to both files. `clients` is the number of clients, and
-/// `observe` is called with each op's index, the op, and its line in `history.jsonl`. Returns
-/// whether `history.jsonl` covers the whole run, rather than being truncated.
+/// Writes the three files for the run in `dir`. `observe` is called with the index of each client's
+/// op, the op, and its line in `history.jsonl`. Returns whether `history.jsonl` covers the whole
+/// run, rather than being truncated.
 ///
-/// If `history.txt` would exceed [`MAX_LENGTH`] bytes, it only gets a note that says so, and there
-/// is no `history.edn`.
+/// If `history.txt` would exceed [`MAX_LENGTH`] bytes, it and `jepsen.log` only get a note that says
+/// so, and there is no `history.edn`.
 ///
 /// # Errors
 ///
 /// If a file cannot be read or written.
 pub fn write(
-    clients: usize,
+    result: &RunResult,
     dir: &Path,
     mut observe: impl FnMut(usize, &Op, &Json<'_>),
 ) -> io::Result<bool> {
-    let history = Stream::open(&dir.join(HISTORY))?;
-    let create = |name| File::create(dir.join(name)).map(BufWriter::new);
-    let mut text_file = create("history.txt")?;
-    let mut edn_file = create("history.edn")?;
-
-    let mut processes = Processes::new(clients);
+    let mut faults = nemesis::read_ops(dir, &result.options.node_ids())?;
+    let mut files = Files::create(dir, result.counts.started)?;
+    let mut processes = Processes::new(result.options.clients());
     let mut is_complete = true;
-    let mut index = 0;
-    let mut text_length = 0;
-    history.for_each(|entry| {
+
+    Stream::open(&dir.join(HISTORY))?.for_each(|entry| {
         is_complete &= entry.event != RunEvent::Truncated;
         let Some((op, details)) = processes.convert(&entry) else {
             return Ok(());
         };
 
-        // `observe` gets every op, even once the files have grown too long.
-        observe(index, &op, details);
-        if text_length <= MAX_LENGTH {
-            let line = op.line();
-            text_length += line.len();
-            text_file.write_all(line.as_bytes())?;
-            writeln!(edn_file, "{}", op.edn(index, &op.operation).line())?;
+        let earlier_faults = faults.partition_point(|fault| fault.time <= entry.time);
+        for fault in faults.drain(..earlier_faults) {
+            files.add_nemesis_op(&fault)?;
         }
-        index += 1;
-        Ok(())
+        observe(files.ops, &op, details);
+        files.add(entry.time, &op.client, |index| {
+            (op.line(), op.edn(index, &op.operation))
+        })
     })?;
-    text_file.flush()?;
-    edn_file.flush()?;
 
-    if text_length > MAX_LENGTH {
-        fs::remove_file(dir.join("history.edn"))?;
-        fs::write(dir.join("history.txt"), TOO_LONG)?;
+    for fault in &faults {
+        files.add_nemesis_op(fault)?;
     }
+    files.finish(dir)?;
     Ok(is_complete)
+}
+
+/// The files that list the ops.
+struct Files {
+    text: BufWriter<File>,
+    edn: BufWriter<File>,
+    log: BufWriter<File>,
+    /// The Unix time at which the run started.
+    started: Duration,
+    /// How many ops were added, including those for which there was no room.
+    ops: usize,
+    /// The size of `history.txt`, in bytes.
+    length: usize,
+}
+
+impl Files {
+    fn create(dir: &Path, started: Duration) -> io::Result<Files> {
+        let create = |name| File::create(dir.join(name)).map(BufWriter::new);
+        Ok(Files {
+            text: create("history.txt")?,
+            edn: create("history.edn")?,
+            log: create(LOG)?,
+            started,
+            ops: 0,
+            length: 0,
+        })
+    }
+
+    fn add_nemesis_op(&mut self, op: &NemesisOp) -> io::Result<()> {
+        self.add(op.time, &"nemesis", |index| (op.line(), op.edn(index)))
+    }
+
+    /// Adds an op of a client or the nemesis, which Jepsen calls a `worker`. If there is room,
+    /// `format` turns the op's index into its line for `history.txt` and its map for `history.edn`.
+    fn add(
+        &mut self,
+        time: Instant,
+        worker: &dyn fmt::Display,
+        format: impl FnOnce(usize) -> (String, Edn),
+    ) -> io::Result<()> {
+        let index = self.ops;
+        self.ops += 1;
+        if self.length > MAX_LENGTH {
+            return Ok(());
+        }
+
+        let (line, map) = format(index);
+        self.length += line.len();
+        self.text.write_all(line.as_bytes())?;
+        writeln!(self.edn, "{}", map.line())?;
+
+        let time = timestamp::format_for_log(self.started + (time - Instant::ZERO));
+        write!(
+            self.log,
+            "{time}\tINFO\t[jepsen worker {worker}] jepsen.util: {line}"
+        )
+    }
+
+    fn finish(self, dir: &Path) -> io::Result<()> {
+        for mut file in [self.text, self.edn, self.log] {
+            file.flush()?;
+        }
+
+        if self.length > MAX_LENGTH {
+            fs::remove_file(dir.join("history.edn"))?;
+            fs::write(dir.join("history.txt"), TOO_LONG)?;
+            fs::write(dir.join(LOG), TOO_LONG)?;
+        }
+        Ok(())
+    }
 }
 
 /// Whether an op starts an operation, or how it ends one. This is Jepsen's `:type`.

@@ -3,22 +3,25 @@
 //! | file | content |
 //! |---|---|
 //! | `results.edn` | the results, with Maelstrom's keys and line breaks |
-//! | `history.txt`, `history.edn` | the clients' operations |
-//! | `jepsen.log` | the printed report, the results, and the verdict |
+//! | `history.txt`, `history.edn` | the clients' operations, and the faults |
+//! | `jepsen.log` | the same with the time of day, then the printed report, the results, and the verdict |
 
 mod edn;
 mod history;
+mod nemesis;
 mod results;
 mod statistics;
 
-use std::fs;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, Write};
 use std::path::Path;
 
 use crate::explain::ExplainedRun;
 use crate::run::result::Validity;
 use edn::Edn;
 use statistics::Statistics;
+
+const LOG: &str = "jepsen.log";
 
 /// The last line of a valid run. Fly.io's instructions tell everyone to look for it.
 const VALID: &str = "Everything looks good! ヽ(‘ー`)ノ";
@@ -43,7 +46,7 @@ pub fn last_line(result: &ExplainedRun) -> &'static str {
 /// If a file cannot be read or written.
 pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> {
     let mut statistics = Statistics::new(result.options.workload, &result.verdict);
-    let is_complete = history::write(result.options.clients(), dir, |index, op, details| {
+    let is_complete = history::write(result, dir, |index, op, details| {
         statistics.handle_event(index, op, details);
     })?;
     if !is_complete && !matches!(statistics, Statistics::Set(_)) {
@@ -52,8 +55,8 @@ pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> 
     }
     let results = results::results(result, &statistics).pretty();
     let verdict = last_line(result);
-    let log = format!("{report}{results}\n\n{verdict}\n");
-    fs::write(dir.join("jepsen.log"), log)?;
+    let mut log = File::options().append(true).open(dir.join(LOG))?;
+    writeln!(log, "{report}{results}\n\n{verdict}")?;
     // Scripts wait for this file, so it comes last.
     fs::write(dir.join("results.edn"), results)
 }

@@ -21,7 +21,7 @@ mod eviction;
 pub mod index;
 mod listing;
 mod reconstruct;
-mod timestamp;
+pub mod timestamp;
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};

@@ -24,6 +24,13 @@ pub fn format_readable(time: Duration) -> String {
     format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02} UTC")
 }
 
+/// Formats a Unix time as Jepsen's log does, in UTC: `2026-12-18 05:18:22,123{GMT}`.
+pub fn format_for_log(time: Duration) -> String {
+    let [year, month, day, hour, minute, second] = split(time);
+    let millis = time.subsec_millis();
+    format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02},{millis:03}{{GMT}}")
+}
+
 /// The Unix time in a directory name; `None` for other names. Maelstrom uses local time, and ends
 /// the name with its offset from UTC, as in `20251231T203000.313-0500`.
 pub fn parse_name(name: &str) -> Option<Duration> {

@@ -47,7 +47,7 @@ mod suspension;
 mod transport;
 
 use std::iter::zip;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use crate::recording::event::RunEvent;
 use crate::recording::writer::Recording;
@@ -141,6 +141,7 @@ impl<'a> Engine<'a> {
             load.disable_follow_ups();
         }
 
+        let now = host.now();
         Engine {
             options,
             host,
@@ -156,7 +157,7 @@ impl<'a> Engine<'a> {
             faults: Faults::new(options),
             observations: Observations::new(options.nodes.count),
             outputs: Outputs::default(),
-            counts: create_counts(options, load.as_ref()),
+            counts: create_counts(options, load.as_ref(), now),
             load,
             interactive_steps: None,
             waits_for_input: false,
@@ -365,7 +366,7 @@ impl<'a> Engine<'a> {
 }
 
 /// Creates empty counts, with an entry for each kind of operation in `load`.
-fn create_counts(options: &Options, load: &dyn Load) -> Counts {
+fn create_counts(options: &Options, load: &dyn Load, now: Instant) -> Counts {
     let timeout = load.timeout(options.network.latency);
     let kinds = load
         .profile()
@@ -378,7 +379,9 @@ fn create_counts(options: &Options, load: &dyn Load) -> Counts {
         })
         .collect();
 
+    let unix_time = UNIX_EPOCH.elapsed().unwrap_or_default();
     Counts {
+        started: unix_time.saturating_sub(now - Instant::ZERO),
         kinds,
         ..Counts::default()
     }

@@ -160,6 +160,8 @@ pub struct Timeout {
 
 #[derive(Clone, Debug, Default)]
 pub struct Counts {
+    /// The Unix time at which the run's clock was at zero.
+    pub started: Duration,
     /// How many client operations began, including final requests.
     pub ops: u64,
     /// The operations that timed out, in that order.
