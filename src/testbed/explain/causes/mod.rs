@@ -20,6 +20,7 @@
 //! | [`operation`] | the operation that triggers any other problem |
 //! | [`timeline`] | the messages surrounding a set of operations, for any protocol |
 //! | [`unanswered`] | requests without a reply, and nodes that stop replying |
+//! | [`wakeup`] | replies that wait for the node's next line |
 //! | [`input`] | nodes that stop reading, and floods |
 //! | [`availability`] | operations that did not succeed, by reason |
 //! | [`replay`] | reruns the workload's checker on the recorded history |
@@ -42,6 +43,7 @@ pub mod tests;
 mod text;
 pub mod timeline;
 mod unanswered;
+mod wakeup;
 mod witness;
 
 use std::cmp::Reverse;

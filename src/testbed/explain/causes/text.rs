@@ -106,6 +106,13 @@ impl Explanation {
             let hidden = self.sentences.len() - rows.len();
             facts.push(format!("Not shown: {}.", plural(hidden, "other event")));
         }
+
+        // The sentences about a value call it "it", and a timeline has no heading that names it.
+        if self.word.is_some()
+            && let Some(first) = rows.iter_mut().find(|row| !row.is_fault)
+        {
+            first.words = format!("{}: {}", self.title, first.words);
+        }
         Timeline {
             rows,
             facts,

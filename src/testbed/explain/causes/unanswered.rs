@@ -19,6 +19,7 @@ use hubcast::json::Json;
 
 use super::diagram::Sentence;
 use super::timeline::{Exchanges, Focus, count_kinds};
+use super::wakeup::Wakeup;
 use super::{Explanation, input};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, Unread};
@@ -32,6 +33,9 @@ const MIN_UNANSWERED: usize = 2;
 
 /// A request type is only reported if at least this fraction of it went unanswered.
 const MIN_SHARE: f64 = 0.2;
+
+/// How many of a node's late replies are searched for the line that woke it.
+const MAX_LATE_REPLIES: usize = 20;
 
 /// Why an operation did not succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -77,6 +81,8 @@ enum Symptom {
     Ignored(FindingKind),
     /// The replies had the wrong `in_reply_to`.
     WrongId,
+    /// The replies only came once the node's next line arrived.
+    Woken,
     /// The replies only appeared once the node's stdin was closed.
     Unflushed,
     /// The node stopped replying altogether.
@@ -91,6 +97,7 @@ impl Symptom {
         match self {
             Symptom::Ignored(_) => "were cut off when the testbed stopped reading the node",
             Symptom::WrongId => "were answered with a wrong in_reply_to",
+            Symptom::Woken => "were answered when the next line arrived",
             Symptom::Unflushed => "were answered when the input ended",
             Symptom::Stopped => "got no answer from some moment on",
             Symptom::Gaps => "got no answer",
@@ -101,7 +108,9 @@ impl Symptom {
         match self {
             Symptom::Ignored(kind) => kind,
             Symptom::WrongId => FindingKind::UnusableReply,
-            Symptom::Unflushed | Symptom::Stopped | Symptom::Gaps => FindingKind::NoReply,
+            Symptom::Woken | Symptom::Unflushed | Symptom::Stopped | Symptom::Gaps => {
+                FindingKind::NoReply
+            }
         }
     }
 }
@@ -246,14 +255,12 @@ impl<'a> Recorded<'a> {
             return problem.replace('\n', "; ");
         }
         let Some((request, reply)) = self.find_late_reply(unread) else {
-            return "replied to a client that had given up".into();
+            return "sent a message to a client that had closed".into();
         };
 
         let (client, kind) = (self.name(request.src), request.kind());
         if self.was_answered_in_time(request) {
-            format!(
-                "replied to {client}'s {kind} again, after its first reply had made that client close"
-            )
+            format!("replied to {client}'s {kind} again, after that client had closed")
         } else {
             let delay = duration(reply.sent.time - request.sent.time);
             format!(
@@ -267,12 +274,17 @@ impl<'a> Recorded<'a> {
         operation.is_some_and(|it| matches!(self.find_exchange(it), Some((_, Some(_)))))
     }
 
-    /// The request and the late reply that made the testbed stop reading a node.
-    fn find_late_reply(&self, unread: &Unread) -> Option<(&Message<'a>, &Message<'a>)> {
+    /// The message to a closed client that made the testbed stop reading a node.
+    fn find_late_message(&self, unread: &Unread) -> Option<&Message<'a>> {
         let Trigger::LateReply { id: late } = unread.trigger else {
             return None;
         };
-        let reply = self.messages.iter().find(|each| each.id == late)?;
+        self.messages.iter().find(|each| each.id == late)
+    }
+
+    /// The request and the late reply that made the testbed stop reading a node.
+    fn find_late_reply(&self, unread: &Unread) -> Option<(&Message<'a>, &Message<'a>)> {
+        let reply = self.find_late_message(unread)?;
         let request = self.messages.iter().rfind(|each| {
             each.sent < reply.sent
                 && each.src == reply.dest
@@ -330,6 +342,7 @@ impl<'a> Requests<'a> {
     /// a node with wrong ids or unflushed output also looks like one that does not reply.
     fn find_silence(&self) -> Option<Silence> {
         self.find_wrong_id()
+            .or_else(|| self.find_wakeup())
             .or_else(|| self.find_unflushed())
             .or_else(|| self.find_stop())
             .or_else(|| self.find_gaps())
@@ -377,11 +390,11 @@ impl<'a> Requests<'a> {
     /// which the output was ignored, and its start is added to the timeline.
     fn explain_unread(&self, unread: &Unread) -> Silence {
         let (name, at) = (self.name, unread.start.time);
-        let (late_request, late_reply) = self.run.find_late_reply(unread).unzip();
+        let late_exchange = self.run.find_late_reply(unread);
 
         // If the node has sent replies with a wrong `in_reply_to`, this reply may only look late
         // because its id is wrong too. In that case, report the wrong ids.
-        let wrong_ids = late_reply.and_then(|_| self.find_wrong_id());
+        let wrong_ids = late_exchange.and_then(|_| self.find_wrong_id());
         let mut silence = if let Some(mut silence) = wrong_ids {
             silence.is_total = true;
             silence.explanation.conclusion += &format!(
@@ -392,11 +405,20 @@ impl<'a> Requests<'a> {
             silence
         } else {
             let symptom = Symptom::Ignored(unread.trigger.finding_kind());
-            let text = self.run.describe_unread(unread)
-                + ". Later timeouts and losses may just be consequences.";
-            let late_id = late_request.map(|request| request.id);
+            let mut text = self.run.describe_unread(unread) + ". ";
+            let mut shown = Vec::from_iter(self.run.find_late_message(unread));
+            match late_exchange.and_then(|(request, reply)| Wakeup::find(self.run, request, reply))
+            {
+                Some(wakeup) => {
+                    text += &wakeup.describe(self.run);
+                    shown.extend(wakeup.messages());
+                }
+                None => text += "Later timeouts and losses may just be consequences.",
+            }
+
+            let late_id = late_exchange.map(|(request, _)| request.id);
             let request = self.all.iter().find(|it| Some(it.message.id) == late_id);
-            self.report(symptom, text, request.as_slice(), late_reply)
+            self.report(symptom, text, request.as_slice(), shown)
         };
 
         let words = format!("the testbed stops reading {name}");
@@ -482,6 +504,38 @@ impl<'a> Requests<'a> {
         })
     }
 
+    /// Detects a node whose late replies mostly came just after its next line had arrived.
+    fn find_wakeup(&self) -> Option<Silence> {
+        let is_during_run =
+            |reply: &Message<'_>| self.run.input_ended.is_none_or(|end| reply.sent < end);
+        let find_late_reply = |request: &Request<'a>| {
+            let asked = request.message;
+            self.sent_after(asked.sent)
+                .take_while(|each| is_during_run(each))
+                .find(|each| {
+                    each.dest == asked.src && id(each, "in_reply_to") == id(asked, "msg_id")
+                })
+        };
+
+        let mut late_replies = 0;
+        let mut woken = Vec::new();
+        for request in self.unexcused().take(MAX_LATE_REPLIES) {
+            if let Some(reply) = find_late_reply(request) {
+                late_replies += 1;
+                woken
+                    .extend(Wakeup::find(self.run, request.message, reply).map(|it| (request, it)));
+            }
+        }
+
+        // A client sends its next request once it has timed out, so a few may coincide by chance.
+        let (first, wakeup) = woken.first().filter(|_| 2 * woken.len() > late_replies)?;
+        let text = wakeup.describe(self.run);
+        Some(Silence {
+            is_total: false,
+            ..self.report(Symptom::Woken, text, &[first], wakeup.messages())
+        })
+    }
+
     /// Detects replies that only appeared once the testbed closed the node's stdin at the end of
     /// the run. The sentence depends on whether the node was slow, held the replies back while it
     /// sent other messages, or may have left them in its output buffer until it exited.
@@ -517,8 +571,7 @@ impl<'a> Requests<'a> {
             let advice = cpu::advise_flushing("flush each line", cpu::is_measurable());
             format!("{symptom}: {advice}.")
         };
-        let no_other_messages = None;
-        Some(self.report(Symptom::Unflushed, text, &[first], no_other_messages))
+        Some(self.report(Symptom::Unflushed, text, &[first], []))
     }
 
     /// Detects a node that stopped replying for good: "n0 last answered a request in time at 0.100

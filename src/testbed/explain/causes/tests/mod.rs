@@ -254,6 +254,34 @@ fn a_slow_node_is_not_told_to_flush() {
 }
 
 #[test]
+fn a_reply_that_waits_for_the_next_line_is_shown_with_that_line() {
+    let explain = |meanwhile: &str, replied: u64| {
+        let reply = r#"{"type":"read_ok","in_reply_to":1}"#;
+        let files = files(&format!(
+            "100 c0 n0 read ?\n{meanwhile}\n5200 c0 n0 read ?\n{replied} n0 c0 {reply}"
+        ));
+        causes(&files.parse(), &[], "trace").remove(0)
+    };
+
+    let cause = explain("", 5201);
+    cause
+        .why
+        .assert_contains("its next line (c0's read) arrived");
+    let rows = cause.timeline.unwrap().rows_text(80);
+    rows.assert_contains("5.200 s  c0 -> n0  read");
+
+    explain("", 5900).why.assert_lacks("next line");
+    let drop = r#"200 n0 n1 partition {"type":"ask"}"#;
+    explain(drop, 5201).why.assert_lacks("next line");
+}
+
+#[test]
+fn a_timeline_names_its_value_before_it_says_it() {
+    let rows = explanation(SENT_ONCE, "6").timeline().rows;
+    rows[0].words.assert_starts_with("value 6: c0 sends it");
+}
+
+#[test]
 fn a_node_that_was_computing_is_called_slow() {
     let reply = r#"{"type":"read_ok","in_reply_to":1}"#;
     let files = files(&format!(

@@ -125,8 +125,14 @@ fn describe_offsets(key: &str, sends: &[&Operation<'_>]) -> String {
         });
     let listed: Vec<String> = ranges.by_ref().take(MAX_RANGES).collect();
     let (listed, more) = (listed.join(", "), ranges.next().map_or("", |_| " and more"));
+
     let sends = plural(count, "acknowledged send");
-    format!("Offsets of key {key} in {sends}: {listed}{more}.")
+    match offsets.len() {
+        0 => format!("No send to key {key} was acknowledged."),
+        1 if count > 1 => format!("The {sends} to key {key} all got offset {listed}."),
+        1 => format!("The only acknowledged send to key {key} got offset {listed}."),
+        _ => format!("The {sends} to key {key} got offsets {listed}{more}."),
+    }
 }
 
 impl<'a> Logs<'a> {

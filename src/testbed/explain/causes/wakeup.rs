@@ -1,0 +1,82 @@
+//! Recognises a node that replies only when its next line of input arrives.
+//!
+//! That happens if a node asks `poll` or `select` about its stdin, but reads through a buffer. When
+//! two lines arrive together, the second stays in the buffer until a third wakes the node.
+
+use std::time::Duration;
+
+use crate::recording::reader::{Message, Party, Recorded};
+use crate::sim::nodes::stalls::LONG_DELAY;
+use crate::support::words::duration;
+
+/// The longest time from a line's arrival to a reply that this line may have set off.
+const MAX_REACTION: Duration = Duration::from_millis(50);
+
+/// A late reply that directly followed an unrelated line, after a long time without input.
+pub(super) struct Wakeup<'a> {
+    request: &'a Message<'a>,
+    /// The node's last line before the wait. This may be the request itself.
+    previous: &'a Message<'a>,
+    /// The line that ended the wait.
+    next: &'a Message<'a>,
+    reply: &'a Message<'a>,
+}
+
+impl<'a> Wakeup<'a> {
+    /// Looks for the line that woke the node which sent this late `reply` to a client's `request`.
+    pub(super) fn find(
+        run: &'a Recorded<'a>,
+        request: &'a Message<'a>,
+        reply: &'a Message<'a>,
+    ) -> Option<Wakeup<'a>> {
+        let node = request.dest;
+        let arrival = |line: &Message<'_>| line.arrived.unwrap_or(line.sent);
+        let mut lines: Vec<&Message<'_>> = run
+            .messages
+            .iter()
+            .filter(|line| line.dest == node && line.arrived.is_some())
+            .filter(|line| (request.sent..reply.sent).contains(&arrival(line)))
+            .collect();
+        lines.sort_by_key(|line| arrival(line));
+
+        // Other lines may have followed the one that woke the node, before it got to reply.
+        let is_recent = |line: &&Message<'_>| reply.sent.time - arrival(line).time <= MAX_REACTION;
+        let (earlier, recent) = lines.split_at(lines.iter().position(is_recent)?);
+        let (previous, next) = (*earlier.last()?, recent[0]);
+        let has_waited = arrival(next).time - arrival(previous).time >= LONG_DELAY;
+
+        // A node has a reason to wait for a reply, or for what a fault keeps from it.
+        let is_reply =
+            next.body.get("in_reply_to").is_some() || matches!(next.src, Party::Service(_));
+        let was_cut_off = run
+            .messages_after(request.sent)
+            .iter()
+            .take_while(|each| each.sent < reply.sent)
+            .any(|each| each.dropped.is_some() && (each.src == node || each.dest == node));
+
+        (has_waited && !is_reply && !was_cut_off).then_some(Wakeup {
+            request,
+            previous,
+            next,
+            reply,
+        })
+    }
+
+    /// The messages that a timeline must show besides the request.
+    pub(super) fn messages(&self) -> [&'a Message<'a>; 3] {
+        [self.previous, self.next, self.reply]
+    }
+
+    /// Says what woke the node, and the usual reason.
+    pub(super) fn describe(&self, run: &Recorded<'_>) -> String {
+        let name = |line: &Message<'_>| format!("{}'s {}", run.name(line.src), line.kind());
+        format!(
+            "{} replied to {} after {}, as soon as its next line ({}) arrived. The line before \
+             may have waited in a read buffer, which poll and select cannot see.",
+            run.name(self.request.dest),
+            name(self.request),
+            duration(self.reply.sent.time - self.request.sent.time),
+            name(self.next),
+        )
+    }
+}
