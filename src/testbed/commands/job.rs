@@ -23,7 +23,7 @@ use crate::run::result::{Outcome, Ranking};
 use crate::run::{ProgressLine, run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::program::Kind;
-use crate::sim::nodes::{file_limit, log_warnings, signals};
+use crate::sim::nodes::{file_limit, signals};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
 use crate::support::screen;
@@ -390,7 +390,7 @@ fn run_on_testbed(
         options.nodes.data_dir = Some(dir.join("data").display().to_string());
     }
 
-    let mut explained = match program {
+    let explained = match program {
         Some(program) => run_processes(&options, program, recording, journal_warning, dir)?,
         None => {
             let (result, _recording) =
@@ -398,9 +398,6 @@ fn run_on_testbed(
             ExplainedRun::new(result, dir)
         }
     };
-    let warnings_about_logs = log_warnings(dir, &options.node_ids());
-    let verdict = &mut explained.result.verdict;
-    verdict.warnings.extend(warnings_about_logs);
 
     // The results go out as JSON, as the HTML report, and as the files that Maelstrom would leave.
     write_results(&explained, dir)?;

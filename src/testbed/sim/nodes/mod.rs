@@ -45,7 +45,7 @@ use diagnosis::Diagnosis;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 use intake::StoppedReader;
-pub use node_log::{NodeLog, log_path, log_warnings, read_log, read_log_since};
+pub use node_log::{NodeLog, is_log_truncated, log_path, read_log, read_log_since};
 use stalls::Stall;
 
 /// What a node was doing when its reply to `init` or `topology` was due.

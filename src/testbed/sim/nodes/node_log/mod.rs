@@ -14,7 +14,7 @@ use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use hubcast::time::Instant;
-pub use reader::{log_warnings, read_log, read_log_since};
+pub use reader::{is_log_truncated, read_log, read_log_since};
 
 /// The maximum combined size of a log and its index, in bytes.
 const MAX_LOG: u64 = 16 << 20;

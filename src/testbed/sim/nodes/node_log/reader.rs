@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::{log_path, read_entries};
 use crate::support::terminal::strip_controls;
-use crate::support::words::{name_some, plural};
+use crate::support::words::plural;
 use hubcast::time::Instant;
 
 /// The memory budget in bytes, split equally among a run's logs.
@@ -134,24 +134,7 @@ pub fn read_log_since(dir: &Path, node: &str, since: Instant) -> Vec<(Instant, S
     read_excerpt(&log_path(dir, node), since, 16 * MIN_SHARE)
 }
 
-/// Warns if any of these nodes' logs were truncated on disk.
-pub fn log_warnings(dir: &Path, nodes: &[String]) -> Vec<String> {
-    let (mut truncated, mut omitted) = (Vec::new(), 0);
-    for node in nodes {
-        let log = log_path(dir, node);
-        if let Some(gap) = read_entries(&log).find(|stored| stored.entry.is_gap()) {
-            omitted += gap.entry.omitted;
-            truncated.push(node);
-        }
-    }
-    if truncated.is_empty() {
-        return Vec::new();
-    }
-
-    let nodes = name_some(&truncated);
-    let megabytes = omitted >> 20;
-    vec![format!(
-        "the stderr of {nodes} was truncated: node-logs/ keeps its start and its end, and omits \
-         {megabytes} MB"
-    )]
+/// Whether the log at this path has lost its middle.
+pub fn is_log_truncated(log: &Path) -> bool {
+    read_entries(log).any(|stored| stored.entry.is_gap())
 }

@@ -2,7 +2,6 @@ use std::fs;
 
 use super::reader::read_excerpt;
 use super::*;
-use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 
 #[test]
@@ -79,8 +78,7 @@ fn truncation_keeps_both_ends_and_counts_the_rest() {
         assert_eq!(gaps.len(), 1);
         let marker = format!("[log truncated: {omitted} bytes omitted here]");
         assert_eq!(gaps[0].1, marker);
-        let warnings = log_warnings(dir, &["n0".into(), "n1".into()]);
-        warnings[0].assert_starts_with("the stderr of n0 was truncated");
+        assert!(is_log_truncated(&path));
     });
 }
 
@@ -103,6 +101,6 @@ fn excerpts_keep_the_first_and_last_lines_after_a_given_time() {
         let lines: Vec<String> = excerpt.into_iter().map(|(_, line)| line).collect();
         let gap = "[86 lines not shown here; see node-logs/]";
         assert_eq!(lines, ["10", "11", gap, "98", "99"]);
-        assert!(log_warnings(dir, &["n0".into()]).is_empty());
+        assert!(!is_log_truncated(&log_path(dir, "n0")));
     });
 }

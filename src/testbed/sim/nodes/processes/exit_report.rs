@@ -8,7 +8,7 @@ use super::process::{End, Process};
 use crate::sim::nodes::cpu::{self, advise_flushing};
 use crate::sim::nodes::diagnosis::ProcessState;
 use crate::sim::nodes::stalls::describe_waits;
-use crate::sim::nodes::{Host, Overdue, is_reply, locked, log_warnings, memory_limit};
+use crate::sim::nodes::{Host, Overdue, is_log_truncated, is_reply, locked, memory_limit};
 use crate::support::words::duration;
 use hubcast::json::Json;
 
@@ -140,9 +140,10 @@ impl Processes {
         if !has_lines {
             return String::new();
         }
-        match log_warnings(&self.dir, &self.names[index..=index]).first() {
-            Some(warning) => format!("\nlog: {}\n{warning}", log.display()),
-            None => format!("\nfull log: {}", log.display()),
+        if is_log_truncated(log) {
+            format!("\nlog, without its middle: {}", log.display())
+        } else {
+            format!("\nfull log: {}", log.display())
         }
     }
 
