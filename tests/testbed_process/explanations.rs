@@ -67,14 +67,13 @@ fn a_script_saved_on_windows_is_diagnosed() {
 }
 
 #[test]
-fn a_failure_quotes_a_short_log_in_any_language_and_names_a_long_one() {
+fn a_failure_quotes_a_log_in_any_language_only_if_it_reports_trouble() {
     let run = |name, start: &str| {
         let node = shell_node(r#"*) body='"type":"echo_ok","echo":"wrong"' ;;"#);
         let node = write_node(name, &format!("{start}\n{node}"));
         let args = ECHO.replace("my.sh", &node);
         let stdout = run_command(1, testbed(&empty_dir(name), &args)).stdout;
 
-        stdout.assert_contains("n0's log: target/runs/workload-echo/node-logs/n0.log\n");
         assert!(stdout.lines().count() < 24, "over one screen:\n{stdout}");
         stdout
     };
@@ -83,9 +82,11 @@ fn a_failure_quotes_a_short_log_in_any_language_and_names_a_long_one() {
         "short-log",
         r#"printf 'Thread 1 killed\ngot {"src":"c9"}\n' >&2"#,
     );
-    short.assert_contains("n0.log\n    Thread 1 killed\n");
+    short.assert_contains(
+        "n0's log: target/runs/workload-echo/node-logs/n0.log\n    Thread 1 killed\n",
+    );
     short.assert_lacks("c9\"}");
-    run("long-log", "seq -f 'round %g' 50 >&2").assert_lacks("round 1");
+    run("routine-log", "echo 'Node n0 initialized' >&2").assert_lacks("n0's log");
 }
 
 #[test]

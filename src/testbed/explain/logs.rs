@@ -1,6 +1,5 @@
 //! Evidence from the nodes' logs that needs more than a [`Diagnosis`].
 
-use std::cmp::Reverse;
 use std::path::PathBuf;
 
 use hubcast::message::clip;
@@ -10,7 +9,7 @@ use crate::recording::reader::{Party, Recorded};
 use crate::sim::nodes::diagnosis::{Diagnosis, Excerpt, is_fatal};
 use crate::sim::nodes::log_path;
 
-/// How many bytes of all logs together are searched for lines other than copies of messages.
+/// How many bytes of all logs together are searched for reports of trouble.
 const MAX_SEARCHED: u64 = 32 << 20;
 
 /// A node's log.
@@ -32,8 +31,8 @@ impl ExplainedRun {
         all.into_iter()
     }
 
-    /// The log that has the most to tell; `None` if the nodes logged only copies of messages.
-    pub fn most_telling_log(&self) -> Option<&Log> {
+    /// The first log that reports trouble, in the order of the [diagnoses](Self::diagnoses).
+    pub fn find_troubled_log(&self) -> Option<&Log> {
         let dir = self.log_dir.as_ref()?;
         let budget = MAX_SEARCHED / self.options.nodes.count as u64;
         let read = |(node, diagnosis): (String, &Diagnosis)| {
@@ -47,9 +46,9 @@ impl ExplainedRun {
         };
 
         let find = || {
-            let logs = self.diagnoses().map(read);
-            logs.filter(|log| log.excerpt.variety() > 0)
-                .min_by_key(|log| Reverse(log.excerpt.variety()))
+            self.diagnoses()
+                .map(read)
+                .find(|log| !log.excerpt.is_empty())
         };
         self.log.get_or_init(find).as_ref()
     }

@@ -48,7 +48,7 @@ pub struct ExplainedRun {
     pub messages_before_crashes: BTreeMap<String, String>,
     /// The directory that holds `node-logs`.
     pub log_dir: Option<PathBuf>,
-    /// Caches [`ExplainedRun::most_telling_log`].
+    /// Caches [`ExplainedRun::find_troubled_log`].
     log: OnceLock<Option<Log>>,
 }
 

@@ -11,9 +11,6 @@ pub const TIMELINE_LINES: usize = 12;
 /// The most lines that one [`Rank::Verdict`] or [`Rank::Cause`] part may use.
 pub const MAX_SENTENCE: usize = 7;
 
-/// How many lines a [`Rank::Quote`] leaves for the [`Rank::Rows`], if they need them.
-const MIN_ROWS: usize = 4;
-
 /// A line with this indent is part of a quotation.
 const QUOTE_INDENT: &str = "    ";
 
@@ -28,8 +25,6 @@ pub enum Rank {
     /// Says what went wrong, and is shortened if need be.
     Cause,
     /// A sentence, then [indented](QUOTE_INDENT) lines that are shown only if they all fit.
-    ErrorQuote,
-    /// The same for lines that may be harmless, which must leave room for some rows.
     Quote,
     /// Messages or quoted output, shortened if need be.
     Rows,
@@ -42,10 +37,9 @@ pub enum Rank {
 }
 
 impl Rank {
-    pub const ALL: [Rank; 8] = [
+    pub const ALL: [Rank; 7] = [
         Rank::Verdict,
         Rank::Cause,
-        Rank::ErrorQuote,
         Rank::Quote,
         Rank::Rows,
         Rank::Detail,
@@ -84,15 +78,12 @@ pub fn join_all(parts: &[Part]) -> String {
 /// Joins the parts, in order, so that they fit below the `used` lines that are already on the
 /// screen. The most important parts get their room first.
 pub fn fit(parts: &[Part], used: usize) -> String {
-    let rows = parts.iter().filter(|part| part.rank == Rank::Rows);
-    let reserved_for_rows = MIN_ROWS.min(rows.map(|part| height(&part.text)).sum());
-
     let mut room = LINES.saturating_sub(used);
     let mut shown = vec![String::new(); parts.len()];
     for rank in Rank::ALL {
         for (part, text) in parts.iter().zip(&mut shown) {
             if part.rank == rank {
-                *text = fit_part(part, room, reserved_for_rows);
+                *text = fit_part(part, room);
                 room = room.saturating_sub(height(text));
             }
         }
@@ -101,14 +92,13 @@ pub fn fit(parts: &[Part], used: usize) -> String {
 }
 
 /// What to show of a part when `room` lines are left. Each [`Rank`] has its own rule.
-fn fit_part(part: &Part, room: usize, reserved_for_rows: usize) -> String {
+fn fit_part(part: &Part, room: usize) -> String {
     let text = &part.text;
     match part.rank {
         Rank::Verdict => shorten(text, MAX_SENTENCE),
         Rank::Cause => shorten(text, room.min(MAX_SENTENCE)),
-        Rank::ErrorQuote if height(text) <= room => text.clone(),
-        Rank::Quote if height(text) + reserved_for_rows <= room => text.clone(),
-        Rank::ErrorQuote | Rank::Quote => shorten(&remove_quotation(text), room),
+        Rank::Quote if height(text) <= room => text.clone(),
+        Rank::Quote => shorten(&remove_quotation(text), room),
         Rank::Rows => shorten(text, room),
         Rank::Detail | Rank::Aside if height(text) <= room => text.clone(),
         Rank::Detail | Rank::Aside | Rank::Verbose => String::new(),
@@ -166,10 +156,8 @@ mod tests {
             Rank::Quote.of("  log:\n    one\n    two\n"),
         ];
         fit(&parts, LINES - 7).assert_ends_with("row\n  log:\n    one\n    two\n");
-        fit(&parts, LINES - 6).assert_ends_with("row\n  log:\n");
-
-        let parts = [parts[0].clone(), Rank::ErrorQuote.of(&parts[1].text)];
         assert_eq!(fit(&parts, LINES - 3), parts[1].text);
+        assert_eq!(fit(&parts, LINES - 2), "  log:\n");
     }
 
     #[test]

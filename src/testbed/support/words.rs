@@ -22,6 +22,11 @@ pub fn name_some(values: &[impl ToString]) -> String {
     }
 }
 
+/// Counts and names the nodes: "3 nodes (n0, n1, n2)".
+pub fn describe_cluster(names: &[String]) -> String {
+    format!("{} ({})", plural(names.len(), "node"), name_some(names))
+}
+
 /// Joins alternatives: "1", "1 or 2", "1, 2 or 3".
 pub fn join_with_or(texts: &[String]) -> String {
     match texts {

@@ -73,12 +73,14 @@ impl ExplainedRun {
         ))
     }
 
-    /// Gives the nodes' CPU time, if slowness can cause a finding and they were busy.
+    /// Gives the nodes' CPU time, if they were CPU-bound and slowness can cause the leading finding.
     pub fn describe_cpu_usage(&self) -> Option<String> {
         let cpu = self.counts.cpu.as_ref()?;
-        let were_busy = cpu.is_high() || !self.counts.busy_nodes.is_empty();
-        let may_be_slow = self.ranking().kinds().any(|kind| kind.may_be_slowness());
-        (were_busy && may_be_slow).then(|| cpu.describe(&self.options.node_ids()))
+        let mut busy_at_end = self.counts.busy_nodes.iter();
+        let were_bound = cpu.is_bottleneck() || busy_at_end.any(|&it| cpu.has_worked_long(it));
+        let leading_kind = self.ranking().kinds().next()?;
+        (were_bound && leading_kind.may_be_slowness())
+            .then(|| cpu.describe(&self.options.node_ids()))
     }
 
     /// Describes the number of stalls and the worst one; `None` if there were none.

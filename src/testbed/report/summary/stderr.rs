@@ -76,8 +76,8 @@ impl ExplainedRun {
         bugs
     }
 
-    /// Names a node's log, and quotes it unless it is long. Returns `None` if stderr shows a race,
-    /// stuck goroutines or an error, which say more than an excerpt would.
+    /// Names a node's log, and quotes the lines that report trouble. Returns `None` if there are
+    /// none, or if stderr shows a race, stuck goroutines or an error, which say more.
     pub fn quote_log(&self, layout: Layout) -> Option<Part> {
         let has_better_evidence = self.describe_race().is_some()
             || self.describe_stuck_goroutines().is_some()
@@ -86,7 +86,7 @@ impl ExplainedRun {
             return None;
         }
 
-        let log = self.most_telling_log()?;
+        let log = self.find_troubled_log()?;
         // This line bypasses the layout, because a path must not be wrapped, even at a space.
         let heading = format!("  {}'s log: {}", log.node, log.path.display());
         let mut text = strip_controls(&heading) + "\n";
@@ -95,13 +95,7 @@ impl ExplainedRun {
             let indent = QUOTE_INDENT + own_indent;
             text += &layout.paragraph(indent, indent + 2, line.trim_start());
         }
-
-        let rank = if log.excerpt.has_error() {
-            Rank::ErrorQuote
-        } else {
-            Rank::Quote
-        };
-        Some(rank.of(text))
+        Some(Rank::Quote.of(text))
     }
 
     /// Quotes the last message that a node got before the uncaught error that is reported.

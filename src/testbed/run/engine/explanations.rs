@@ -92,7 +92,7 @@ impl Engine<'_> {
         let separator = if has_quote { "\n" } else { "; " };
         let mut text = format!("{name} {}{separator}{exit_report}", failure.text);
         if failure.kind == FailureKind::MalformedLine {
-            text += "\nMaelstrom stops reading a node's output after a malformed line";
+            text += "\nMaelstrom stops reading a node's output after such a line";
         }
         text += &self.describe_likely_causes(node, &failure, &exit_report);
 
@@ -114,12 +114,13 @@ impl Engine<'_> {
         Failure { text, ..failure }
     }
 
-    /// Says whether a node is running or how it exited, and quotes the end of its stderr. After a
-    /// timeout, the first line also says how much CPU time the nodes used.
+    /// Says whether a node is running or how it exited, and quotes the end of its stderr. If a
+    /// timeout came while the nodes were computing, the first line also gives their CPU time.
     fn describe_process(&mut self, node: usize, overdue: Option<Overdue>) -> String {
         let mut report = self.host.exit_report(node, overdue);
-        if overdue.is_some()
+        if let Some(overdue) = overdue
             && let Some(cpu) = &self.counts.cpu
+            && (overdue == Overdue::Busy || cpu.is_bottleneck())
         {
             let end_of_first_line = report.find('\n').unwrap_or(report.len());
             let usage = format!("; {}", cpu.describe(&self.node_ids));
@@ -128,11 +129,12 @@ impl Engine<'_> {
         report
     }
 
-    /// The first unusable reply that the engine has noted, or else the first broken rule.
+    /// The first unusable reply that the engine has noted, or else the first broken rule that would
+    /// have failed the run.
     fn find_first_problem(&self) -> Option<String> {
         let problems = &self.counts.problems;
         let unusable_replies = problems.unusable_replies();
-        let broken_rules = problems.select(Rule::STRICT);
+        let broken_rules = problems.select(Rule::deciding(self.options.is_strict()));
         unusable_replies.into_iter().chain(broken_rules).next()
     }
 

@@ -43,8 +43,13 @@ fn quote(line: &[u8]) -> Cow<'_, str> {
 
 /// Builds the failure for a malformed line, quoting it on a separate line.
 pub fn malformed(node: usize, what: &str, line: &[u8]) -> Failure {
+    invalid_line(node, &format!("wrote a malformed line: {what}"), line)
+}
+
+/// Builds the failure for any line that Maelstrom cannot deliver. `problem` follows the node's name.
+pub fn invalid_line(node: usize, problem: &str, line: &[u8]) -> Failure {
     let start = quote(line);
-    let mut text = format!("wrote a malformed line: {what}");
+    let mut text = problem.to_owned();
     if !start.trim().is_empty() {
         text += &format!("\nthe line was: {}", start.trim_end());
     }

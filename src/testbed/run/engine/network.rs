@@ -11,7 +11,7 @@ use super::clients::Request;
 use super::events::{Packet, Queued};
 use super::floods::Sent;
 use super::inbox::Arrival;
-use super::lines::malformed;
+use super::lines::{invalid_line, malformed};
 use super::requests::{write_fields, write_members};
 use super::transport::MAX_IN_FLIGHT;
 use super::{Engine, Phase};
@@ -21,7 +21,9 @@ use crate::sim::world::network::DropReason;
 use crate::sim::world::services;
 use crate::support::failure::Failure;
 use crate::support::ids;
+use crate::support::words::describe_cluster;
 use hubcast::json::Json;
+use hubcast::message::clip;
 use hubcast::time::Instant;
 
 /// The servers that a message travels between.
@@ -76,10 +78,7 @@ impl Engine<'_> {
         }
 
         let Some(address) = self.clients.addresses.find(dest) else {
-            let services = services::NAMES.join(", ");
-            return Err(malformed(&format!(
-                "dest is not a node, client or service ({services})"
-            )));
+            return Err(invalid_line(node, &self.describe_absent_dest(dest), line));
         };
 
         // A message to a client arrives at once, and is never dropped.
@@ -93,6 +92,18 @@ impl Engine<'_> {
             self.record_reply(now, node, dest, line, body)?;
         }
         self.handle_reply(now, node, address, body)
+    }
+
+    /// Says that a node sent a message to a name that nobody has, and which names there are.
+    fn describe_absent_dest(&self, dest: &str) -> String {
+        let mut names = describe_cluster(&self.node_ids);
+        let is_like_node = dest.ends_with(|c: char| c.is_ascii_digit());
+        if !is_like_node {
+            names += &format!(" and the services {}", services::NAMES.join(", "));
+        }
+
+        let dest = clip(dest);
+        format!("sent a message to {dest:?}, which does not exist: this run has {names}")
     }
 
     /// Counts a node's message to a server, and looks in it for the signs of common bugs.

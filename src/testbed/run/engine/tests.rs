@@ -19,6 +19,8 @@ struct ServiceUser {
     startup_service: Option<&'static str>,
     /// Whether n0 and n1 reply to each other's clients.
     swaps_replies: bool,
+    /// After this many echoes, it writes a line that is not a message.
+    max_echoes: Option<usize>,
     echoes: Vec<Json<'static>>,
     /// How many reads all nodes have received.
     reads: Rc<Cell<u64>>,
@@ -31,6 +33,7 @@ impl Node for ServiceUser {
         let (name, body, kind) = (received.dest, received.body, received.kind().unwrap());
         self.reads.set(self.reads.get() + u64::from(kind == "read"));
         match kind {
+            "echo" if self.max_echoes == Some(self.echoes.len()) => out.extend(b"full\n"),
             "echo" => {
                 message::write(out, name, self.service, |call| {
                     call.word("type", "ts");
@@ -208,8 +211,29 @@ fn services_are_affected_by_loss_but_not_by_partitions() {
 #[test]
 fn an_unknown_service_ends_the_run_and_lists_the_valid_ones() {
     let failure = run(using("big-kv"), "-w echo --node-count 1").unwrap_err();
-    let words = "dest is not a node, client or service (lin-kv, seq-kv, lww-kv, lin-tso)";
+    let words = "and the services lin-kv, seq-kv, lww-kv, lin-tso";
     failure.text.assert_contains_all(&[words, "big-kv"]);
+}
+
+#[test]
+fn a_message_to_an_absent_node_says_which_nodes_exist() {
+    let failure = run(using("n20"), "-w echo --node-count 3").unwrap_err();
+    let words = "to \"n20\", which does not exist: this run has 3 nodes (n0, n1, n2)\n";
+    failure.text.assert_contains(words);
+    failure.text.assert_lacks("malformed");
+}
+
+#[test]
+fn a_reply_that_maelstrom_allows_is_not_blamed_for_an_abort() {
+    let abort = |rules: &str| {
+        let mut node = using("lin-tso");
+        node.swaps_replies = true;
+        node.max_echoes = Some(5);
+        let words = format!("-w echo --node-count 2 --bin node {rules}");
+        run(node, &words).unwrap_err().text
+    };
+    abort("").assert_lacks("whose request went to");
+    abort("--strict").assert_contains("whose request went to");
 }
 
 #[test]
@@ -240,4 +264,18 @@ fn a_pause_excuses_a_late_reply_except_with_all_quirks() {
         .text
         .assert_contains("a pause delayed the reply");
     assert!(unread_nodes("").is_empty());
+}
+
+#[test]
+fn a_delta_without_values_counts_as_an_ack() {
+    let mut transport = Transport::new(&options(Job::Test, ""));
+    let mut counts = Counts::default();
+    for body in [
+        r#"{"type":"delta","offset":0,"values":[7],"ack":0}"#,
+        r#"{"type":"delta","messages":[7]}"#,
+        r#"{"type":"delta","offset":1,"values":[],"ack":1}"#,
+    ] {
+        transport.count(0, 1, &Json::parse(body.as_bytes()).unwrap(), &mut counts);
+    }
+    assert_eq!((counts.server.delta, counts.server.ack), (2, 1));
 }

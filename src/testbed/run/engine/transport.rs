@@ -180,6 +180,7 @@ impl Transport {
         messages.total += 1;
         match type_of(body) {
             Some("ack") => messages.ack += 1,
+            Some("delta") if is_standalone_ack(body) => messages.ack += 1,
             Some("sync") => messages.sync += 1,
             Some("delta") => {
                 messages.delta += 1;
@@ -203,9 +204,15 @@ impl Transport {
         let end = offset.saturating_add(values.len() as u64);
 
         let highest_end = self.stream_ends.entry((src, dest)).or_default();
-        // The star's acks are deltas without values.
         let is_retransmission = !values.is_empty() && end <= *highest_end;
         *highest_end = (*highest_end).max(end);
         is_retransmission
     }
+}
+
+/// Whether a `delta` has an ack and no values. The star has no other message for that.
+fn is_standalone_ack(delta: &Json<'_>) -> bool {
+    let has_count = |name| delta.get(name).and_then(Json::as_count).is_some();
+    let values = delta.get("values").and_then(Json::as_array);
+    has_count("offset") && has_count("ack") && values.is_none_or(<[_]>::is_empty)
 }

@@ -18,10 +18,10 @@ const CHECKS: usize = 5;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(25);
 
-/// A node that waited this long for its busy peers may have missed a limit because of them.
+/// The shortest wait for busy peers that is worth a mention.
 const LONG_WAIT: Duration = Duration::from_millis(100);
 
-/// A node that used this much CPU time, or a quarter of a shorter run, was busy.
+/// A node that is still busy at the end has really been computing if it used this much CPU time.
 const LONG_WORK: Duration = Duration::from_secs(2);
 
 /// The nodes' CPU usage in a run.
@@ -42,11 +42,17 @@ pub struct NodeUsage {
 }
 
 impl CpuUsage {
-    /// Whether the nodes computed or kept each other waiting for long enough to slow the run down.
-    pub fn is_high(&self) -> bool {
-        let long_work = LONG_WORK.min(self.elapsed / 4);
-        let is_high = |node: &NodeUsage| node.used >= long_work || node.waited >= LONG_WAIT;
-        self.nodes.iter().any(is_high)
+    /// Whether the nodes were CPU-bound: one computed for a quarter of the run, or together they
+    /// used half of the machine. These shares allow for the quiet time before the final reads.
+    pub fn is_bottleneck(&self) -> bool {
+        let total: Duration = self.nodes.iter().map(|node| node.used).sum();
+        let is_bound = |node: &NodeUsage| node.used >= self.elapsed / 4;
+        self.nodes.iter().any(is_bound) || total >= self.elapsed * self.processors as u32 / 2
+    }
+
+    /// Whether this node has computed for long enough to make a client wait.
+    pub fn has_worked_long(&self, node: usize) -> bool {
+        self.nodes.get(node).is_some_and(|it| it.used >= LONG_WORK)
     }
 
     /// A clause with the figures, given the nodes' `names`.
@@ -145,10 +151,10 @@ mod tests {
     }
 
     #[test]
-    fn usage_is_high_if_a_node_computed_or_waited_for_the_others() {
-        assert!(usage(&[[50, 0], [6000, 0]]).is_high());
-        assert!(usage(&[[50, 0], [500, 300]]).is_high());
-        assert!(!usage(&[[50, 0], [500, 20]]).is_high());
+    fn cpu_is_the_bottleneck_if_a_node_or_the_machine_is_saturated() {
+        assert!(usage(&[[50, 0], [6000, 0]]).is_bottleneck());
+        assert!(usage(&[[600, 900]; 25]).is_bottleneck());
+        assert!(!usage(&[[100, 900]; 25]).is_bottleneck());
     }
 
     #[test]

@@ -48,13 +48,26 @@ fn is_indented(line: &str) -> bool {
     line.starts_with([' ', '\t'])
 }
 
-/// The lines that are not part of a message's copy. `text_of` returns a line's text.
+/// The lines that are neither part of a message's copy nor just confirm `init`. `text_of`
+/// returns a line's text.
 pub fn remove_echoes<T>(lines: &[T], text_of: impl Fn(&T) -> &str) -> Vec<&T> {
     lines
         .chunk_by(|line, next| is_continuation(text_of(line), text_of(next)))
         .filter(|entry| !is_echo(&entry.iter().map(&text_of).collect::<String>()))
         .flatten()
+        .filter(|line| !confirms_init(text_of(line)))
         .collect()
+}
+
+/// Whether a line is like "Node n0 initialized", which Maelstrom's libraries log.
+fn confirms_init(line: &str) -> bool {
+    let mut words = line.split_whitespace().rev();
+    let is_initialized = |word| has_any_word(word, "initialized initialised");
+    words.next().is_some_and(is_initialized)
+        && words
+            .next()
+            .is_some_and(|name| name.ends_with(|c: char| c.is_ascii_digit()))
+        && !is_complaint(line, "")
 }
 
 /// Whether a log entry, with its lines joined, is merely a copy of a message.

@@ -1,86 +1,63 @@
-//! A node's log without its copies of messages: the evidence for a language that has no parser.
+//! The lines of a node's log that report trouble: the evidence for a language that has no parser.
 //!
-//! It is read from disk once a run has failed. Telling copies from other lines as they arrive would
-//! slow down a node that logs every message.
+//! They are read from disk once a run has failed. Sorting the lines as they arrive would slow down
+//! a node that logs every message.
 
-use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use hubcast::message::clip;
 
 use super::echoes::{is_continuation, is_echo};
-use super::vocabulary::{is_error_word, is_exception_name, split_words};
+use super::vocabulary::{has_any_word, reports_trouble};
 use super::{Diagnosis, join_lines};
-use crate::support::screen;
 use crate::support::terminal::strip_controls;
 
-/// What a node has logged.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Excerpt {
-    /// Each different line, clipped, and how often it was logged. May be empty.
-    Whole(Vec<(String, usize)>),
-    /// More than a screen holds, or more than was searched.
-    TooLong,
-}
+/// The most lines in an excerpt, so that it leaves room for a timeline.
+const MAX_LINES: usize = 6;
+
+/// The words that introduce a stack trace below an error.
+const STACK_HEADINGS: &str = "stack callstack stacktrace traceback backtrace";
+
+/// The first different lines that report trouble, clipped, and how often each was logged.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Excerpt(Vec<(String, usize)>);
 
 impl Excerpt {
-    /// Reads as much of the log at `path` as `diagnosis` has seen, unless that is over `budget`
-    /// bytes. An unreadable log counts as empty.
+    /// Searches as much of the log at `path` as `diagnosis` has seen. If that is over `budget`
+    /// bytes, the middle is skipped. An unreadable log counts as empty.
     pub fn read(path: &Path, diagnosis: &Diagnosis, budget: u64) -> Excerpt {
-        match File::open(path) {
-            Ok(_) if diagnosis.length > budget => Excerpt::TooLong,
-            Ok(file) => Excerpt::of(BufReader::new(file.take(diagnosis.length))),
-            Err(_) => Excerpt::Whole(Vec::new()),
-        }
+        read_ends(path, diagnosis.length, budget)
+            .map(|log| Excerpt::of(&log[..]))
+            .unwrap_or_default()
     }
 
-    /// Counts each different line of `log`, except for copies of messages. Gives up as soon as the
-    /// different lines outgrow a screen.
+    /// Finds the reports of trouble in `log`. A copy of a message is never one.
     pub(super) fn of(log: impl BufRead) -> Excerpt {
-        let lines = read_entries(log)
-            .filter(|entry| !is_echo(&join_lines(entry)))
-            .flatten()
-            .map(|line| clip(&line));
+        let is_evidence = |entry: &Vec<String>| {
+            let text = join_lines(entry);
+            reports_trouble(&text) && !is_echo(&text)
+        };
 
         let mut counted: Vec<(String, usize)> = Vec::new();
-        for line in lines {
+        for line in read_entries(log).filter(is_evidence).flatten() {
+            let line = clip(&line);
             if let Some((_, count)) = counted.iter_mut().find(|(known, _)| *known == line) {
                 *count += 1;
-            } else if counted.len() == screen::LINES {
-                return Excerpt::TooLong;
-            } else {
+            } else if counted.len() < MAX_LINES {
                 counted.push((line, 1));
             }
         }
-        Excerpt::Whole(counted)
+        Excerpt(counted)
     }
 
-    /// How much it has to tell: the number of lines that differ in more than their numbers. A log
-    /// that cannot be quoted counts as one line.
-    pub fn variety(&self) -> usize {
-        let Excerpt::Whole(lines) = self else {
-            return 1;
-        };
-        let words = lines
-            .iter()
-            .map(|(line, _)| Vec::from_iter(split_words(line)));
-        BTreeSet::from_iter(words).len()
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
-    /// Whether any of the lines to show reads like an error.
-    pub fn has_error(&self) -> bool {
-        let is_error = |word: &str| is_error_word(word) || is_exception_name(word);
-        let lines = self.quote();
-        lines.iter().flat_map(|it| split_words(it)).any(is_error)
-    }
-
-    /// The lines to show, with their counts; none if the log is too long.
+    /// The lines to show, with their counts.
     pub fn quote(&self) -> Vec<String> {
-        let Excerpt::Whole(lines) = self else {
-            return Vec::new();
-        };
         let quote = |(line, count): &(String, usize)| {
             let line = line.replace('\t', "  ");
             match count {
@@ -88,12 +65,31 @@ impl Excerpt {
                 _ => format!("{line} ({count} times)"),
             }
         };
-        lines.iter().map(quote).collect()
+        self.0.iter().map(quote).collect()
     }
 }
 
-/// Reads a log's entries: single lines, or the several lines over which a value is printed. Blank
-/// lines and control codes are dropped.
+/// Reads up to `budget` of a file's first `length` bytes: whole lines, from both ends.
+fn read_ends(path: &Path, length: u64, budget: u64) -> io::Result<Vec<u8>> {
+    let mut file = BufReader::new(File::open(path)?);
+    let length = length.min(file.get_ref().metadata()?.len());
+
+    let mut text = Vec::new();
+    if length > budget {
+        file.by_ref().take(budget / 2).read_to_end(&mut text)?;
+        file.read_until(b'\n', &mut text)?;
+        let tail_start = file.stream_position()?.max(length - budget / 2);
+        file.seek(SeekFrom::Start(tail_start))?;
+        file.skip_until(b'\n')?;
+    }
+
+    let rest = length.saturating_sub(file.stream_position()?);
+    file.take(rest).read_to_end(&mut text)?;
+    Ok(text)
+}
+
+/// Reads a log's entries: single lines, or the several lines of a value or of an error with its
+/// stack trace. Blank lines and control codes are dropped.
 fn read_entries(log: impl BufRead) -> impl Iterator<Item = Vec<String>> {
     let mut lines = log
         .split(b'\n')
@@ -105,10 +101,16 @@ fn read_entries(log: impl BufRead) -> impl Iterator<Item = Vec<String>> {
     std::iter::from_fn(move || {
         let mut entry = vec![lines.next()?];
         while let Some(last) = entry.last()
-            && let Some(next) = lines.next_if(|next| is_continuation(last, next))
+            && let Some(next) = lines.next_if(|next| is_same_entry(last, next))
         {
             entry.push(next);
         }
         Some(entry)
     })
+}
+
+fn is_same_entry(line: &str, next: &str) -> bool {
+    let introduces_stack = next.ends_with(':') && has_any_word(next, STACK_HEADINGS);
+    let is_detail = line.ends_with(':') || next.starts_with([' ', '\t']);
+    is_continuation(line, next) || introduces_stack || is_detail
 }

@@ -371,13 +371,40 @@ fn a_thrown_object_is_quoted_as_a_whole() {
 }
 
 #[test]
-fn an_excerpt_has_all_of_a_short_log_except_for_the_copies() {
-    let copies = "got {\n  src: 'c1',\n  body: {}\n}\nSent {\"src\":\"n0\"}\n".repeat(500);
-    let log = format!("Thread 1 killed\n\tin gossip\n{copies}tick\n{copies}tick");
-    let expected = ["Thread 1 killed", "  in gossip", "tick (2 times)"];
-    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+fn an_excerpt_has_only_the_lines_that_report_trouble() {
+    let copies = "got {\n  src: 'c1',\n  body: {}\n}\nSent {\"src\":\"n0\",\"type\":\"error\"}\n";
+    let rounds: String = (0..50).map(|round| format!("round {round}\n")).collect();
+    let routine = format!("Node n0 initialized\n{rounds}{copies}");
+    assert!(Excerpt::of(routine.as_bytes()).is_empty());
 
-    let long: String = (0..50).map(|round| format!("round {round}\n")).collect();
-    assert_eq!(Excerpt::of(long.as_bytes()), Excerpt::TooLong);
-    assert_eq!(Excerpt::of(copies.as_bytes()).variety(), 0);
+    let log = format!("{routine}Thread 1 killed\n\tin gossip\nfailed\n{routine}failed");
+    let expected = ["Thread 1 killed", "  in gossip", "failed (2 times)"];
+    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+}
+
+#[test]
+fn an_excerpt_has_the_line_above_a_stack_trace() {
+    let log = "started\nnode: empty list\nCallStack (from HasCallStack):\n  head, called at A.hs:2";
+    assert_eq!(Excerpt::of(log.as_bytes()).quote()[0], "node: empty list");
+}
+
+#[test]
+fn an_excerpt_of_a_long_log_comes_from_both_ends() {
+    crate::tests::in_scratch_dir(|dir| {
+        let rounds = "round\n".repeat(100);
+        let log = format!("early error\n{rounds}middle error\n{rounds}late error\n");
+        std::fs::create_dir_all(dir).unwrap();
+        let path = dir.join("n0.log");
+        std::fs::write(&path, log).unwrap();
+
+        let excerpt = Excerpt::read(&path, &Diagnosis::of_file(&path), 100);
+        assert_eq!(excerpt.quote(), ["early error", "late error"]);
+    });
+}
+
+#[test]
+fn a_crash_does_not_quote_that_the_node_was_initialized() {
+    let last_lines = |log| diagnose(log).describe_last_lines(ProcessState::Ended);
+    last_lines("2026/01/02 03:04:05 Node n0 initialized\n").assert_lacks("initialized");
+    last_lines("node n0 not initialized\n").assert_contains("not initialized");
 }

@@ -61,7 +61,7 @@ const CASES: &[Case] = &[
         behaviour: "uses a service that does not exist",
         bug: Program(|| start(Counter::new(Variant::UnknownService))),
         runs: &[strict(ALL, CHALLENGE_4).fails_with(&[
-            "dest is not a node, client or service (lin-kv, seq-kv, lww-kv, lin-tso)",
+            "which does not exist: * and the services lin-kv, seq-kv, lww-kv, lin-tso",
         ])],
     },
 ];
