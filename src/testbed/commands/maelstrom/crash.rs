@@ -42,7 +42,7 @@ pub fn describe(
         None => Failure::new(describe_fatal_error(log, &format!("{what} ({status})"))),
     };
 
-    for warning in unread::describe_unread_nodes(log) {
+    for warning in unread::describe_unread_nodes(log, &options.node_ids()) {
         failure.text += &format!("\n{}", warning.text);
     }
     failure.text += &format!("\nMaelstrom's log: {}", path.display());

@@ -160,7 +160,8 @@ pub fn read_run(options: &Options, dir: &Path, status: ExitStatus) -> Result<Run
     let diagnose = |node: &String| Diagnosis::of_file(&log_path(&latest, node));
     result.counts.diagnoses = options.node_ids().iter().map(diagnose).collect();
 
-    apply_own_rules(&mut result, unread::describe_unread_nodes(&log));
+    let unread_nodes = unread::describe_unread_nodes(&log, &options.node_ids());
+    apply_own_rules(&mut result, unread_nodes);
     Ok(result)
 }
 

@@ -14,7 +14,7 @@ use hubcast::message::clip;
 
 use crate::recording::event::client_number;
 use crate::run::result::Finding;
-use crate::support::words::name_some;
+use crate::support::words::{describe_cluster, name_some};
 use crate::workloads::FindingKind;
 
 /// Why Maelstrom stopped reading a node.
@@ -54,7 +54,8 @@ impl<'a> Reason<'a> {
         }
     }
 
-    fn describe(self) -> String {
+    /// `nodes` are the names of the run's nodes.
+    fn describe(self, nodes: &[String]) -> String {
         match self {
             Reason::LateReply => "a reply to a client that was gone (Invalid dest), as happens \
                                   when a node is paused or slow for more than 5 s"
@@ -63,8 +64,10 @@ impl<'a> Reason<'a> {
                                     none had timed out: send each reply to its request's src"
                 .into(),
             Reason::UnknownDestination(name) => {
-                let name = clip(name);
-                format!("a message to the unknown name {name} (Invalid dest)")
+                let (name, cluster) = (clip(name), describe_cluster(nodes));
+                format!(
+                    "a message to the unknown name {name} (Invalid dest); this run has {cluster}"
+                )
             }
             Reason::MalformedLine => "a line on stdout that is not a message".into(),
             Reason::Other(line) => format!("an error ({})", clip(line)),
@@ -133,7 +136,7 @@ fn find_unread_nodes(log: &str) -> BTreeMap<Reason<'_>, Vec<&str>> {
 }
 
 /// Describes the nodes that Maelstrom stopped reading during the run, one sentence per reason.
-pub fn describe_unread_nodes(log: &str) -> Vec<Finding> {
+pub fn describe_unread_nodes(log: &str, all_nodes: &[String]) -> Vec<Finding> {
     find_unread_nodes(log)
         .into_iter()
         .map(|(reason, nodes)| {
@@ -141,7 +144,7 @@ pub fn describe_unread_nodes(log: &str) -> Vec<Finding> {
             let text = format!(
                 "Maelstrom stopped reading {names} after {}. It dropped all later output of such \
                  a process, which can lose acknowledged values; see maelstrom.log",
-                reason.describe()
+                reason.describe(all_nodes)
             );
             Finding::new(reason.finding_kind(), text)
         })
@@ -181,10 +184,10 @@ mod tests {
             invalid_dest("n4", "cache"),
             error("n0", "java.lang.NullPointerException"),
         ];
-        let warnings = describe_unread_nodes(&log.concat());
+        let warnings = describe_unread_nodes(&log.concat(), &["n0".into()]);
         let expected = [
             "reading n1, n3 after a reply to a client that was gone",
-            "reading n4 after a message to the unknown name cache",
+            "reading n4 after a message to the unknown name cache (Invalid dest); this run has 1 node",
             "reading n2 after a line on stdout that is not a message",
             "reading n0 after an error (java.lang.NullPointerException)",
         ];
@@ -204,7 +207,7 @@ mod tests {
         let timeout = "INFO jepsen worker 1 - jepsen.util 1\t:info\t:broadcast\t6\t:net-timeout\n";
         let nemesis = "INFO jepsen worker nemesis - jepsen.util :nemesis\t:info\t:start\tnil\n";
         let error = invalid_dest("n1", "c1");
-        let kind = |lines: &[&str]| describe_unread_nodes(&lines.concat())[0].kind;
+        let kind = |lines: &[&str]| describe_unread_nodes(&lines.concat(), &[])[0].kind;
 
         assert_eq!(kind(&[invoke, timeout, &error]), FindingKind::LateReply);
         assert_eq!(
@@ -218,7 +221,7 @@ mod tests {
         let log: String = (0..25)
             .map(|i| invalid_dest(&format!("n{i}"), "c1"))
             .collect();
-        describe_unread_nodes(&log)[0]
+        describe_unread_nodes(&log, &[])[0]
             .text
             .assert_contains("n3, n4 and 20 more after");
     }

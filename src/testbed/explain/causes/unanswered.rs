@@ -529,7 +529,15 @@ impl<'a> Requests<'a> {
 
         // A client sends its next request once it has timed out, so a few may coincide by chance.
         let (first, wakeup) = woken.first().filter(|_| 2 * woken.len() > late_replies)?;
-        let text = wakeup.describe(self.run);
+        let request = first.message;
+        let text = format!(
+            "{} replied to {}'s {} after {}. {}",
+            self.name,
+            self.run.name(request.src),
+            request.kind(),
+            duration(wakeup.reply.sent.time - request.sent.time),
+            wakeup.describe(self.run)
+        );
         Some(Silence {
             is_total: false,
             ..self.report(Symptom::Woken, text, &[first], wakeup.messages())
@@ -568,7 +576,9 @@ impl<'a> Requests<'a> {
         } else if was_writing {
             format!("{symptom}, although it kept sending other messages.")
         } else {
-            let advice = cpu::advise_flushing("flush each line", cpu::is_measurable());
+            // Closing stdin also wakes a node that has left a line in its read buffer.
+            let advice = "flush each line, and handle all buffered input before waiting for more";
+            let advice = cpu::advise_flushing(advice, cpu::is_measurable());
             format!("{symptom}: {advice}.")
         };
         Some(self.report(Symptom::Unflushed, text, &[first], []))

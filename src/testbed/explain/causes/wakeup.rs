@@ -7,19 +7,17 @@ use std::time::Duration;
 
 use crate::recording::reader::{Message, Party, Recorded};
 use crate::sim::nodes::stalls::LONG_DELAY;
-use crate::support::words::duration;
 
 /// The longest time from a line's arrival to a reply that this line may have set off.
 const MAX_REACTION: Duration = Duration::from_millis(50);
 
 /// A late reply that directly followed an unrelated line, after a long time without input.
 pub(super) struct Wakeup<'a> {
-    request: &'a Message<'a>,
     /// The node's last line before the wait. This may be the request itself.
     previous: &'a Message<'a>,
     /// The line that ended the wait.
     next: &'a Message<'a>,
-    reply: &'a Message<'a>,
+    pub(super) reply: &'a Message<'a>,
 }
 
 impl<'a> Wakeup<'a> {
@@ -55,7 +53,6 @@ impl<'a> Wakeup<'a> {
             .any(|each| each.dropped.is_some() && (each.src == node || each.dest == node));
 
         (has_waited && !is_reply && !was_cut_off).then_some(Wakeup {
-            request,
             previous,
             next,
             reply,
@@ -67,16 +64,12 @@ impl<'a> Wakeup<'a> {
         [self.previous, self.next, self.reply]
     }
 
-    /// Says what woke the node, and the usual reason.
+    /// Says what woke the node, and the usual reason. It follows a sentence about the late reply.
     pub(super) fn describe(&self, run: &Recorded<'_>) -> String {
-        let name = |line: &Message<'_>| format!("{}'s {}", run.name(line.src), line.kind());
+        let (sender, kind) = (run.name(self.next.src), self.next.kind());
         format!(
-            "{} replied to {} after {}, as soon as its next line ({}) arrived. The line before \
-             may have waited in a read buffer, which poll and select cannot see.",
-            run.name(self.request.dest),
-            name(self.request),
-            duration(self.reply.sent.time - self.request.sent.time),
-            name(self.next),
+            "That reply came as soon as the next line ({sender}'s {kind}) arrived, so the line \
+             before may have waited in a read buffer, which poll and select cannot see."
         )
     }
 }

@@ -266,7 +266,7 @@ fn a_reply_that_waits_for_the_next_line_is_shown_with_that_line() {
     let cause = explain("", 5201);
     cause
         .why
-        .assert_contains("its next line (c0's read) arrived");
+        .assert_contains("the next line (c0's read) arrived");
     let rows = cause.timeline.unwrap().rows_text(80);
     rows.assert_contains("5.200 s  c0 -> n0  read");
 
