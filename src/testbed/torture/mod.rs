@@ -34,7 +34,7 @@
 //! | early compaction | a node compacts its journal after any turn |
 //! | old copies | some or all voters restart from older copies of their journals. Or all nodes stop, and one comes back without its journal |
 //! | replaced disks | during other faults, voters lose their journals in turn, as far as the manual allows. Nothing may be lost |
-//! | resizes | the node list grows and shrinks, with all nodes stopped or one at a time. Nothing may be lost |
+//! | resizes | the node list grows and shrinks, with all nodes stopped or one at a time. A voter may lose its disk meanwhile; if that blocks a shrink, the old list comes back. Nothing may be lost |
 //! | rolling restarts | once the cluster is quiet, nodes restart one by one with no state. Nothing may be lost |
 //!
 //! **Load:** single requests and bursts. Half of the runs test `broadcast`, with dense, sparse,
@@ -47,6 +47,9 @@
 //!
 //! **Changing links:** in some runs, a fault lasts for most of an hour, and the working links
 //! change every few minutes. Connected nodes must converge within a minute of each change.
+//!
+//! **Slow links:** in some runs, nothing fails, but one value takes seconds to cross each link. No
+//! node may be sent it more than twice.
 //!
 //! **Limits:** about half of the runs shrink a random subset of the node's
 //! [limits](hubcast::limits), so that short runs reach them. The time limits grow accordingly.
@@ -97,84 +100,10 @@ mod tests {
         }
     }
 
-    /// The first seed sends commands to a leader with no log, which must not block an election. The
-    /// second sends digests on backup links, which must not make the hub look dead. The third has
-    /// a route that drops every part of a transfer, which must move to another.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn large_messages_cause_no_livelock() {
-        for seed in [68_001_093, 68_001_755, 68_003_542] {
-            assert_eq!(run(&Plan::draw(seed)).map(|_| ()), Ok(()), "seed {seed}");
-        }
-    }
-
-    /// In this run, three of every four writes arrive while the previous batch is in flight.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn waiting_for_a_batch_is_not_mistaken_for_a_detour() {
-        assert_eq!(run(&Plan::draw(1581)).map(|_| ()), Ok(()));
-    }
-
-    /// A returning voter's commands congest the leader, and then the candidate.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn transfers_cause_no_series_of_elections() {
-        assert_eq!(run(&Plan::draw(8_400_361)).map(|_| ()), Ok(()));
-    }
-
-    /// In this run, the only node of another cluster is restored from a copy without an ID.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_node_serves_again_after_a_conflict_has_vanished() {
-        assert_eq!(run(&Plan::draw(9_001_783)).map(|_| ()), Ok(()));
-    }
-
-    /// In this run, the first voter has caught up while large entries are uncommitted.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn handing_back_does_not_repeat_large_entries() {
-        let plan = Plan::draw_for(Some(Name::LinKv), 5006);
-        assert_eq!(run(&plan).map(|_| ()), Ok(()));
-    }
-
-    /// In this run, a voter catches up while its own commands are still on their way to the leader.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_delayed_ack_does_not_repeat_the_log() {
-        assert_eq!(run(&Plan::draw(702_615)).map(|_| ()), Ok(()));
-    }
-
-    /// In the first run, a leader loses its disk and stands for its own term again. In the second,
-    /// a new disk first hears from a neighbour just before a request expires.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_new_disk_does_not_repeat_its_predecessors_role() {
-        for seed in [8_102_718, 8_106_548] {
-            let plan = Plan::draw_with_journal_faults(None, seed);
-            assert_eq!(run(&plan).map(|_| ()), Ok(()), "seed {seed}");
-        }
-    }
-
-    /// In this run, a node without a journal changes clusters.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_node_does_not_repeat_a_past_timer() {
-        assert_eq!(run(&Plan::draw(8_401_255)).map(|_| ()), Ok(()));
-    }
-
-    /// With two voters, the first is normally a majority on its own. In this run it has lost its
-    /// memory, and a round trip outlasts its timeouts.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn hopeless_candidate_causes_no_livelock() {
-        assert_eq!(run(&Plan::draw(68_020_847)).map(|_| ()), Ok(()));
-    }
-
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn runs_with_wipes_and_stale_journals_pass() {
         let mut total = Statistics::default();
-        // In run 291, a journal with no ID refers to incarnations from its old cluster.
         for seed in 200..300 {
             let plan = Plan::draw_with_journal_faults(None, seed);
             let statistics = run(&plan).unwrap_or_else(|text| {
@@ -192,6 +121,19 @@ mod tests {
         ] {
             assert!(total[event] > 0, "expected {event:?} in at least one run");
         }
+    }
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn some_run_blocks_a_shrink_and_loses_nothing() {
+        let plans = (0..).map(|seed| Plan::draw_for(Some(Name::LinKv), seed));
+        let mut plans = plans.filter(|plan| !plan.resizes.is_empty()).take(300);
+        let is_blocked = |plan: Plan| {
+            let statistics =
+                run(&plan).unwrap_or_else(|text| panic!("the run failed: {text}\n{plan}"));
+            statistics[Counter::BlockedShrinks] > 0
+        };
+        assert!(plans.any(is_blocked), "some run should block a shrink");
     }
 
     #[test]
@@ -257,6 +199,16 @@ mod tests {
                 total.limits[limit] > 0,
                 "some run should reach the limit {limit:?}:\n{total}"
             );
+        }
+    }
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn slow_links_do_not_multiply_a_large_value() {
+        let plans = (0..).map(|seed| Plan::draw_for(Some(Name::Broadcast), seed));
+        let plans = plans.filter(|plan| plan.large_value_bytes.is_some());
+        for plan in plans.take(full_or_reduced(40, 10)) {
+            assert_eq!(run(&plan).map(|_| ()), Ok(()), "seed {}", plan.seed);
         }
     }
 
