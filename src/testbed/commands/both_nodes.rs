@@ -1,6 +1,6 @@
 //! Runs the star beside hubcast, for `efficient` and `partition` with their default settings.
 //!
-//! hubcast's run is an ordinary [job](super::job). The star's is a [child](super::child) with the
+//! hubcast's run is an ordinary [job]. The star's is a [child](super::child) with the
 //! same seed, and so the same load and the same partitions. Both must pass.
 
 use std::path::{Path, PathBuf};
