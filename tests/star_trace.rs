@@ -278,6 +278,36 @@ fn any_nodes_trace_has_its_acks_duplicates_and_retransmissions() {
     }
 }
 
+/// The lesson's node whose acks ride on its values.
+const RIDING_ACKS: &str = include_str!("../src/lesson/programs/05-acks.py");
+
+#[test]
+fn an_ack_that_rides_on_another_value_is_in_the_trace() {
+    let story = "nodes 3\n0 broadcast n1 11\n500 broadcast n2 12\n2500 end\n";
+    if let Some(text) = narrate_python("riding", RIDING_ACKS, story) {
+        text.assert_contains("n1 receives `values` ack=[11] values=[12] from n0");
+    }
+}
+
+#[test]
+fn an_ack_is_no_retransmission_even_if_no_node_needed_a_message() {
+    let story = "nodes 3\n0 broadcast n0 11\n0 broadcast n1 11\n0 broadcast n2 11\n2500 end\n";
+    if let Some(text) = narrate_python("needless", RIDING_ACKS, story) {
+        text.assert_contains("n0 receives `values` ack=[11] values=[] from n1");
+    }
+}
+
+#[test]
+fn a_request_that_outlasts_its_client_is_accepted_and_not_held() {
+    let story = "nodes 3\n0 kill n2\n10 broadcast n2 11\n6000 start n2\n";
+    narrate(0, "outlasts", story).assert_contains(": all nodes have 11\n");
+
+    let command = trace_story(&empty_dir("outlasts-flood"), story, "--bin flood");
+    let text = sentences(&run_command(0, command).stdout);
+    text.assert_contains("n2 is killed\n");
+    text.assert_lacks("held for");
+}
+
 #[test]
 fn a_trace_counts_surplus_messages_but_shows_every_scripted_drop() {
     let story = "nodes 3\n0 lose n0 n1 30\n0 broadcast n1 40\n800 end\n";

@@ -148,6 +148,8 @@ impl Explanation {
             return;
         };
 
+        let period = first..=last;
+
         // Nodes with the same event at the same time share a sentence: "n0 and n1 are killed".
         let mut events: BTreeMap<(Instant, &str), Vec<usize>> = BTreeMap::new();
         for (node, outages) in run.outages.iter().enumerate() {
@@ -157,20 +159,22 @@ impl Explanation {
                 } else {
                     ("paused", "resumed")
                 };
-                let start = outage.start;
-                events.entry((start.time, stopped)).or_default().push(node);
-                if let Some(end) = outage.end {
-                    events.entry((end.time, started)).or_default().push(node);
+                // An outage that ends within the period is shown from its start.
+                let (start, end) = (outage.start.time, outage.end.map(|end| end.time));
+                let end = end.filter(|end| period.contains(end));
+                if period.contains(&start) || end.is_some() {
+                    events.entry((start, stopped)).or_default().push(node);
+                }
+                if let Some(end) = end {
+                    events.entry((end, started)).or_default().push(node);
                 }
             }
         }
 
         for ((at, verb), nodes) in events {
-            if (first..=last).contains(&at) {
-                let words = format!("{} {verb}", run.subject(&nodes, ["is", "are"]));
-                let sentence = Sentence::at_nodes(at, &nodes, LaneMark::Fault, words);
-                self.sentences.push(sentence);
-            }
+            let words = format!("{} {verb}", run.subject(&nodes, ["is", "are"]));
+            let sentence = Sentence::at_nodes(at, &nodes, LaneMark::Fault, words);
+            self.sentences.push(sentence);
         }
     }
 

@@ -109,7 +109,7 @@ impl Effects {
         self.pending.iter().map(|event| {
             let reason = match event.kind {
                 Kind::Lose { .. } => "no such message was sent",
-                Kind::Cut => "no message tried to cross the cut",
+                Kind::Cut => "no message was due to arrive while it lasted",
             };
             format!("'{}' had no effect: {reason}", event.line)
         })
@@ -142,7 +142,7 @@ mod tests {
     fn later_drops_are_not_attributed_to_a_healed_cut() {
         let mut effects = effects(&[Action::Isolate(1), Action::Heal, Action::Cut(1, 0)]);
         effects.handle_arrival(1, 0);
-        let expected = "'7 cut n1' had no effect: no message tried to cross the cut";
+        let expected = "'7 cut n1' had no effect: no message was due to arrive while it lasted";
         assert_eq!(effects.warnings().collect::<Vec<_>>(), [expected]);
     }
 }

@@ -69,6 +69,8 @@ pub struct Carriers {
     pub by_item: ItemIndex,
     /// Like `by_item`, but also includes messages that only mention an item.
     pub mentions: ItemIndex,
+    /// Like `mentions`, but also includes any list that could consist of items, such as an ack's.
+    pub references: ItemIndex,
     /// The message types with fields that carry items; empty if none were found.
     pub kinds: BTreeSet<String>,
     /// How many items in final reads never arrived in a known field.
@@ -118,6 +120,8 @@ struct Field {
     is_candidate: bool,
     /// Whether it is included in [`Carriers::mentions`].
     is_mention: bool,
+    /// Whether it is included in [`Carriers::references`].
+    is_reference: bool,
 }
 
 /// Consecutive items in one field of a message. A node's whole state is usually a few of these.
@@ -315,6 +319,7 @@ impl<'a> Search<'a> {
             for field in &mut self.fields {
                 field.is_candidate = false;
                 field.is_mention = false;
+                field.is_reference = false;
             }
         }
 
@@ -323,6 +328,7 @@ impl<'a> Search<'a> {
         Carriers {
             by_item: self.find_messages(|field| field.is_candidate),
             mentions: self.find_messages(|field| field.is_candidate || field.is_mention),
+            references: self.find_messages(|field| field.is_candidate || field.is_reference),
             kinds: candidates.map(message_type).collect(),
             unexplained,
         }

@@ -220,8 +220,11 @@ impl Search<'_> {
             let is_long_list = field.longest > clock_length;
             let is_counter =
                 field.longest == 1 && field.increments >= MIN_COUNTER_STEPS && field.jumps == 0;
-            self.fields[index].is_mention =
-                is_long_list || (self.has_suggestive_name(index) && !is_counter);
+            let is_mention = is_long_list || (self.has_suggestive_name(index) && !is_counter);
+
+            let field = &mut self.fields[index];
+            field.is_mention = is_mention;
+            field.is_reference = is_mention || field.name.ends_with(ANY_ELEMENT);
         }
     }
 
@@ -309,7 +312,10 @@ impl Search<'_> {
     pub(super) fn keep_fewest(&mut self) {
         let received = self.received_items();
         let candidates = self.candidates();
-        if received.is_empty() || candidates.len() < 2 {
+        if received.is_empty() {
+            return self.prefer_suggestive_names(&candidates);
+        }
+        if candidates.len() < 2 {
             return;
         }
         let Some(chosen) = self.choose_fewest(&candidates, received) else {
@@ -327,6 +333,18 @@ impl Search<'_> {
             let is_spared = is_plausible && !chosen_kinds.contains(&field.kind);
             field.is_candidate = chosen.contains(&index) || is_spared;
         }
+    }
+
+    /// Decides between the fields of a message type by their names, for a run in which no node
+    /// needed a message: `values` then beats `ack`.
+    fn prefer_suggestive_names(&mut self, candidates: &[usize]) {
+        let (suggestive, mut others): (Vec<usize>, Vec<usize>) = candidates
+            .iter()
+            .partition(|field| self.has_suggestive_name(**field));
+        let kinds = BTreeSet::from_iter(suggestive.iter().map(|field| self.fields[*field].kind));
+
+        others.retain(|field| kinds.contains(&self.fields[*field].kind));
+        self.remove(&others);
     }
 
     /// Chooses a few `candidates` that together delivered all the `unexplained` (node, item) pairs,

@@ -196,8 +196,13 @@ impl Spread<'_> {
             return format!(" (attempt {})", earlier_attempts + 1);
         }
 
-        let reached_sender = message.link().and_then(|(src, _)| self.arrived_at(src));
-        let held = reached_sender.map_or(Duration::ZERO, |at| message.sent.time - at.time);
+        // A node that is down or paused holds nothing back.
+        let held_since = message.link().and_then(|(src, _)| {
+            let returns = self.run.outages[src].iter().filter_map(|outage| outage.end);
+            let returns = returns.filter(|at| *at < message.sent);
+            Some(returns.fold(self.arrived_at(src)?, Mark::max))
+        });
+        let held = held_since.map_or(Duration::ZERO, |at| message.sent.time - at.time);
         if held < MIN_HOLD {
             String::new()
         } else {

@@ -71,7 +71,7 @@ fn find_subjects(values: &Values<'_>) -> BTreeMap<usize, BTreeSet<usize>> {
     let run = values.run;
     let mut mentioned: BTreeMap<usize, BTreeSet<usize>> = BTreeMap::new();
     for value in 0..values.items.len() {
-        for index in values.carriers.mentions.get(value) {
+        for index in values.carriers.references.get(value) {
             mentioned.entry(index).or_default().insert(value);
         }
     }

@@ -58,7 +58,9 @@ impl Narrator<'_> {
         }
         self.add(Style::Plain, &[(node, LaneMark::Client)], None, words);
 
-        if exchange.operation.outcome == Completion::Ok && self.has_begun() {
+        // The node has made its promise even if the client gave up waiting for it.
+        let is_acknowledged = exchange.reply.is_some_and(|it| it.kind() == "broadcast_ok");
+        if is_acknowledged && self.has_begun() {
             self.accepted.extend(value);
         }
         let is_rejected = exchange.operation.outcome == Completion::Failed;
