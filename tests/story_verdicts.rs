@@ -117,6 +117,53 @@ fn a_value_that_nobody_sent_fails_a_story() {
 }
 
 #[test]
+fn a_wrong_reply_is_reported_whatever_else_the_story_does() {
+    let invents = [ACCEPTS, &READS_11.replace("[11]", "[99]")].concat();
+    let story = "nodes 1\nexpect all\n0 read n0\n100 end";
+    let traced = trace("no-write", story, Some(&invents));
+    traced.assert(1, "nothing to check");
+    traced
+        .output
+        .split_once("FAIL: ")
+        .unwrap()
+        .1
+        .assert_contains("99");
+
+    let invents = r#"*'"send"'*) body="\"type\":\"send_ok\",\"offset\":${next-0}"; next=1 ;;
+        *) body='"type":"poll_ok","msgs":{"0":[[0,11],[1,11],[2,999]]}' ;;"#;
+    let story = "nodes 1\nexpect all\n0 send n0 11\n50 send n0 11\n100 end";
+    let traced = trace("sent-twice", story, Some(invents));
+    traced.assert(1, "warning: offsets were not checked");
+    traced
+        .output
+        .split_once("FAIL: ")
+        .unwrap()
+        .1
+        .assert_contains("999");
+}
+
+#[test]
+fn a_story_that_a_node_aborts_fails_even_without_expectations() {
+    let traced = trace("aborts", "nodes 1\n0 broadcast n0 11", Some("*) exit 3 ;;"));
+    traced.assert(1, "FAIL: n0 aborted the story");
+}
+
+#[test]
+fn a_transcribed_story_leaves_its_verdict_in_the_results() {
+    let story = "nodes 2\nexpect all\n0 cut n1\n0 broadcast n1 11\n500 end";
+    let traced = trace("transcribed", story, None);
+    traced.assert(1, "FAIL: ");
+
+    let read = |file| std::fs::read_to_string(traced.dir.join("target/runs/trace").join(file));
+    read("results.json")
+        .unwrap()
+        .assert_contains(r#""verdict":"FAIL""#);
+    read("jepsen.log")
+        .unwrap()
+        .assert_contains("\nFAIL: n0 is missing 11\n");
+}
+
+#[test]
 fn a_request_that_hangs_without_a_fault_fails_a_story() {
     let story = "nodes 1\nexpect all\n0 broadcast n0 11\n100 broadcast n0 12\n5500 end";
     let cases = [r#"*'"message":12'*) continue ;;"#, ACCEPTS, READS_11].concat();

@@ -200,8 +200,13 @@ fn describe_failure(nodes: &[Node; 2], layout: Layout) -> Vec<Part> {
 
     let mut parts = vec![Rank::Verdict.of(layout.labeled(worst.style(), worst.label(), &outcomes))];
     for Node { name, summary, .. } in nodes {
-        parts.extend(summary.notes(name));
-        parts.extend(summary.brief.evidence.iter().cloned());
+        // The node with the worse outcome gets the room first.
+        for mut part in summary.notes(name).chain(summary.brief.evidence.clone()) {
+            if summary.outcome != worst && part.rank != Rank::Verdict {
+                part.rank = part.rank.max(Rank::Aside);
+            }
+            parts.push(part);
+        }
     }
     parts
 }

@@ -8,6 +8,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use super::story_ending::Ending;
 use super::{check_for_signal, print, print_abort, print_error, programs_on_path};
 use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use crate::explain::ExplainedRun;
@@ -27,6 +28,7 @@ use crate::sim::nodes::{file_limit, signals};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
 use crate::support::screen;
+use crate::support::terminal::strip_controls;
 
 /// The permission bits that let a file's owner, its group or others execute it.
 const EXECUTE_BITS: u32 = 0o111;
@@ -399,12 +401,19 @@ fn run_on_testbed(
         }
     };
 
-    // The results go out as JSON, as the HTML report, and as the files that Maelstrom would leave.
     write_results(&explained, dir)?;
     page::write(&explained, journal_warning, dir).map_err(Failure::cannot_write)?;
-    let text = report(&explained, dir, Layout::FILE);
-    report::maelstrom::write(&explained, &text, dir).map_err(Failure::cannot_write)?;
+    write_maelstroms_files(&explained, dir)?;
     Ok(explained)
+}
+
+/// Writes the files that Maelstrom would leave.
+pub fn write_maelstroms_files(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
+    let text = match result.options.rules.story {
+        Some(_) => strip_controls(&Ending::of(result).text()),
+        None => report(result, dir, Layout::FILE),
+    };
+    report::maelstrom::write(result, &text, dir).map_err(Failure::cannot_write)
 }
 
 /// Performs a run with one process of `program` per node. If the run ends early, it still gets a
@@ -451,7 +460,8 @@ fn write_early_end(options: &Options, failure: &Failure, warning: Option<&str>, 
     let _ = page::write_failure(options, failure, warning, dir);
 }
 
-fn write_results(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
+/// Writes `results.json`.
+pub fn write_results(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
     std::fs::write(dir.join("results.json"), format!("{}\n", result.to_json()))
         .map_err(Failure::cannot_write)
 }

@@ -3,8 +3,9 @@
 use hubcast::workload::Name;
 
 use crate::explain::ExplainedRun;
-use crate::run::result::{Outcome, RunResult};
+use crate::run::result::{Outcome, Ranking, RunResult};
 use crate::sim::nodes::stalls::suspended_time;
+use crate::support::failure::Failure;
 use crate::support::terminal::{Style, fill, paint};
 
 /// What there is to say at the end of a story.
@@ -48,6 +49,15 @@ impl Ending {
         };
         let verdict = Some((outcome, reason));
         Ending { warnings, verdict }
+    }
+
+    /// The ending of a story that a node aborted, which fails even without expectations.
+    pub fn of_abort(failure: &Failure) -> Ending {
+        let reason = format!("n{} aborted the story", failure.node.unwrap_or_default());
+        Ending {
+            warnings: Vec::new(),
+            verdict: Some((Ranking::of_abort(failure).outcome(), reason)),
+        }
     }
 
     /// The warnings and the verdict, for the terminal.

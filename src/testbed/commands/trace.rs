@@ -25,7 +25,6 @@ use crate::recording::reader::Files;
 use crate::report::store::RunDir;
 use crate::report::store::entry::{Entry, Status};
 use crate::report::summary::Layout;
-use crate::run::result::Ranking;
 use crate::sim::nodes::program::Program;
 use crate::sim::story::{Action, Story};
 use crate::support::args::{Arg, Spec, caller};
@@ -184,6 +183,9 @@ fn transcribe(story: &Story, source: Source<'_>, dir: &RunDir) -> Result<Played,
 
     write_picture(story, &transcript, dir)?;
     let result = ExplainedRun::new(result, &dir.path);
+    job::write_results(&result, &dir.path)?;
+    job::write_maelstroms_files(&result, &dir.path)?;
+
     let ending = Ending::of(&result);
     write_report(
         story,
@@ -266,12 +268,12 @@ fn report_abort(
     }
 
     let sentences = transcript.unwrap_or_default().sentences;
+    let ending = Ending::of_abort(failure);
+    print(&ending.text());
+
     let notes = Notes {
         trouble: failure.text.clone(),
-        verdict: Some((
-            Ranking::of_abort(failure).outcome(),
-            "a node aborted the story".into(),
-        )),
+        ..ending.notes()
     };
     write_report(story, program, source, &notes, dir, &sentences)
 }

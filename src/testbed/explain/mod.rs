@@ -61,15 +61,14 @@ pub fn trace_command(dir: &Path) -> String {
 
 /// Checks the expectations of the story that a run has played, if any, in its recording in `dir`.
 fn check_story(result: &mut RunResult, dir: &Path) {
-    let Some(story) = result
-        .options
-        .rules
-        .story
-        .clone()
-        .filter(|it| it.expects_all)
-    else {
+    let Some(story) = result.options.rules.story.clone() else {
         return;
     };
+
+    causes::ending::allow_for_duplicates(&story, result);
+    if !story.expects_all {
+        return;
+    }
 
     match Files::read(dir) {
         Ok(files) => causes::ending::check_expectations(&story, &files.parse(), result),

@@ -59,6 +59,8 @@ pub enum AnomalyKind {
     UnpolledMessage,
     /// A node lists a committed offset lower than one it previously acknowledged or listed.
     ForgottenCommit,
+    /// A node lists a committed offset higher than any that a client tried to commit.
+    InventedCommit,
     /// Two messages are out of order. Cites the sends or polls that prove it.
     WrongOrder(Pair),
 }
@@ -134,6 +136,7 @@ impl AnomalyKind {
             Self::UnknownValue => ("unknown value", None),
             Self::UnpolledMessage => ("unpolled message", None),
             Self::ForgottenCommit => ("forgotten commit", None),
+            Self::InventedCommit => ("invented commit", None),
             Self::UnknownKey => ("unknown key", None),
             Self::WriteInTwoReplies => ("write in two answers", None),
             Self::EmptyGraph => ("empty graph", Some("empty-transaction-graph")),

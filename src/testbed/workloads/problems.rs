@@ -220,6 +220,13 @@ impl Problems {
             .any(|problem| problem.operation.is_some_and(|id| is_client(id.client)))
     }
 
+    /// Discards all problems but these anomalies and the unusable replies.
+    pub fn keep_only(&mut self, kinds: &[AnomalyKind]) {
+        let is_kept = |check: CheckId| check.is_one_of(kinds) || check.rule == Rule::UnusableReply;
+        self.groups.retain(|group| is_kept(group.check));
+        self.contradictions.retain(|it| kinds.contains(&it.kind));
+    }
+
     /// Promotes these anomalies to Maelstrom rules, so that they always fail the run.
     pub fn enforce(&mut self, kinds: &[AnomalyKind]) {
         for Group { check, .. } in &mut self.groups {

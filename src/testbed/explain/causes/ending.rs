@@ -19,35 +19,43 @@ use crate::run::result::{Finding, RunResult, Source, Validity};
 use crate::sim::story::{KEY, Story};
 use crate::support::words::{duration, join, list, plural, seconds, was_or_were};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{AnomalyKind, FindingKind, Problems, Verdict};
+use crate::workloads::{AnomalyKind, FindingKind};
 
 /// The maximum number of per-node findings to list in a verdict.
 const MAX_CLAUSES: usize = 2;
 
+/// Discards what the `kafka` checker says about offsets if the story sends a message twice, because
+/// that checker assumes that no message is.
+pub fn allow_for_duplicates(story: &Story, result: &mut RunResult) {
+    let distinct: BTreeSet<i64> = story.values().collect();
+    if !story.is_log() || distinct.len() == story.values().count() {
+        return;
+    }
+
+    let mut verdict = result.verdict.clone();
+    verdict.problems.keep_only(&[
+        AnomalyKind::UnknownMessage,
+        AnomalyKind::SharedOffset,
+        AnomalyKind::ForgottenCommit,
+        AnomalyKind::InventedCommit,
+    ]);
+    let warning =
+        "offsets were not checked for order or gaps, because the story sends a message twice";
+    verdict.warnings.push(warning.into());
+    *result = RunResult::new(&result.options, result.counts.clone(), verdict);
+}
+
 /// Checks `expect all`: every running node's final read must have every acknowledged write. This
 /// adds to the checker's problems in `result`, and replaces those that would only repeat it.
 pub fn check_expectations(story: &Story, run: &Recorded<'_>, result: &mut RunResult) {
-    // The `kafka` checker assumes that no message is sent twice.
-    let values: BTreeSet<i64> = story.values().collect();
-    let has_duplicates = values.len() < story.values().count();
-    if story.is_log() && has_duplicates {
-        let mut verdict = Verdict {
-            problems: Problems::default(),
-            ..result.verdict.clone()
-        };
-        let warning = "offsets were not checked, because the story sends a message twice";
-        verdict.warnings.push(warning.into());
-        *result = RunResult::new(&result.options, result.counts.clone(), verdict);
-    }
-
     let mut problems = std::mem::take(&mut result.problems);
     let actions = story.actions.iter();
     let writes = actions.filter(|(_, action)| action.is_write()).count();
-    let acknowledged = count_acknowledged(run, &values);
+    let acknowledged = count_acknowledged(run, &story.values().collect());
     if writes == 0 {
         // A story must not pass just because there was nothing to lose.
         let text = "the story has no broadcast, send or add, so there is nothing to check";
-        problems = vec![Finding::new(FindingKind::Unchecked, text)];
+        replace_problems(&mut problems, Finding::new(FindingKind::Unchecked, text));
     } else if acknowledged == 0 {
         // Even empty reads would pass, so report that nothing was acknowledged as the main problem.
         lead_with_no_acknowledgement(&mut problems);
@@ -82,8 +90,7 @@ pub fn check_expectations(story: &Story, run: &Recorded<'_>, result: &mut RunRes
 fn check_final_reads(story: &Story, run: &Recorded<'_>, problems: &mut Vec<Finding>) {
     if (0..run.nodes.len()).all(|node| is_down(run, node)) {
         let text = "no node is running at the end, so there is nothing to check";
-        *problems = vec![Finding::new(FindingKind::Unchecked, text)];
-        return;
+        return replace_problems(problems, Finding::new(FindingKind::Unchecked, text));
     }
 
     let missing = find_missing(run);
@@ -97,11 +104,18 @@ fn check_final_reads(story: &Story, run: &Recorded<'_>, problems: &mut Vec<Findi
 /// Says that nothing was acknowledged, in front of the checker's first problem, which says why.
 fn lead_with_no_acknowledgement(problems: &mut Vec<Finding>) {
     let mut lead = Finding::new(FindingKind::NoReply, "nothing was acknowledged");
-    if let Some(why) = problems.first() {
+    if !problems.is_empty() {
+        let why = problems.remove(0);
         lead.kind = why.kind.min(lead.kind);
         lead.text += &format!("; {}", why.text);
     }
-    *problems = vec![lead];
+    replace_problems(problems, lead);
+}
+
+/// Puts `finding` in place of the problems that follow from it. Wrong replies never do.
+fn replace_problems(problems: &mut Vec<Finding>, finding: Finding) {
+    problems.retain(|problem| problem.kind == FindingKind::WrongReply);
+    problems.insert(0, finding);
 }
 
 /// Adds `text`, which says what is wrong with the final reads, in place of the checker's problems

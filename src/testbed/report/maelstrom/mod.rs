@@ -54,7 +54,11 @@ pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> 
         statistics = Statistics::Other;
     }
     let results = results::results(result, &statistics).pretty();
-    let verdict = last_line(result);
+    let verdict = if result.has_verdict() {
+        last_line(result)
+    } else {
+        ""
+    };
     let mut log = File::options().append(true).open(dir.join(LOG))?;
     writeln!(log, "{report}{results}\n\n{verdict}")?;
     // Scripts wait for this file, so it comes last.

@@ -212,9 +212,13 @@ impl ExplainedRun {
                 list(waivers)
             ));
         }
-        let is_target_unchecked = options.latency_target()?.allowed.is_none() && !options.maelstrom;
-        is_target_unchecked
-            .then(|| "latency target not checked, because it is too low for this network".into())
+        let why = if options.maelstrom {
+            "because Maelstrom's threads can lag too much"
+        } else {
+            "because it is too low for this network"
+        };
+        let is_target_unchecked = options.latency_target()?.allowed.is_none();
+        is_target_unchecked.then(|| format!("latency target not checked, {why}"))
     }
 
     /// The guarantee that the workload's checker verified, such as "no duplicate ids".

@@ -229,7 +229,7 @@ impl Diagnosis {
         let has_ended = process == ProcessState::Ended;
         let survived = self.describe_survived_exception(has_ended);
         if lines.is_empty() {
-            return format!("; its stderr ends with copies of messages only{survived}");
+            return format!("; its stderr ends with routine lines only{survived}");
         }
         if !has_ended {
             let no_fatal_line = None;

@@ -68,7 +68,8 @@ impl Committed {
                 Some(requested) => format!("the highest commit was {requested}"),
                 None => "no client had committed one".into(),
             };
-            problems.add_stricter(format!("{listed}, but {highest}"));
+            let text = format!("{listed}, but {highest}");
+            problems.add_anomaly(Rule::Stricter, AnomalyKind::InventedCommit, text);
         }
 
         // A forgotten commit: the offset is below the node's *peak*, the highest offset that the
