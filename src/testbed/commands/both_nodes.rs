@@ -16,7 +16,7 @@ use crate::sim::nodes::program::Program;
 use crate::support::failure::Failure;
 use crate::support::screen::{self, Part, Rank};
 
-/// The options that reproduce the star's run. They hold it to the rules that hubcast has by default.
+/// The options that reproduce the star's run. They hold it to hubcast's rules.
 const STAR_OPTIONS: [&str; 5] = ["--bin", "star", "--strict", "--accidents", "no"];
 
 /// The lines of the headline, with the blank one after it.
@@ -59,11 +59,12 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
         Err(failure) => return job::report_abort(options, "hubcast's run", failure, &dir.path, ""),
     };
 
-    // The parent records the verdict too, in case the child was killed before it could.
     let star = child.finish();
+    check_for_signal()?;
+
+    // The parent records the verdict too, in case the child was killed before it could.
     star_dir.set_status(None, star.outcome.into())?;
     star_dir.link_report(None)?;
-    check_for_signal()?;
 
     // A repeat runs both nodes again, and must not erase the star's failure.
     if job::needs_faster_build(&hubcast) && star.exits_successfully {

@@ -117,12 +117,3 @@ impl Runner for Children {
         job::keep_first_attempt(&self.directory.join(run.id))
     }
 }
-
-impl Drop for Children {
-    fn drop(&mut self) {
-        // They stop at the same time, and are then awaited one by one.
-        for run in &mut self.running {
-            run.child.interrupt();
-        }
-    }
-}

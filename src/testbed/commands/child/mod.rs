@@ -1,8 +1,8 @@
-//! Executes a run in a process of its own, so that runs do not compete for one process's open files.
+//! Executes a run in a process of its own, so that runs do not compete for open files.
 //!
 //! A child reruns the parent's command line, with [`ASSIGNMENT`] naming its run, and prints a
-//! [`Summary`] as its last line. It stops its nodes and exits as soon as its stdin closes, so it
-//! never outlives its parent, even if the parent is killed.
+//! [`Summary`] as its last line. It stops its nodes and exits as soon as its stdin closes. That
+//! happens when its parent gets a signal, drops the [`Child`], or is killed.
 
 mod summary;
 
@@ -12,7 +12,9 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{self, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use super::{job, print};
 use crate::run::options::Options;
@@ -24,6 +26,9 @@ pub use summary::{Summary, notes_width};
 
 /// The environment variable that marks a process as a child. Its value is `WIDTH:DIRECTORY`.
 const ASSIGNMENT: &str = "HUBCAST_CHILD_RUN";
+
+/// How often a parent checks whether a signal has arrived.
+const SIGNAL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// What a parent tells its child. The run's options follow from this and the command line.
 pub struct Assignment {
@@ -69,14 +74,14 @@ impl Assignment {
         // With its own process group, a child can still stop its nodes when the parent's group is
         // killed.
         let (mut reader, writer) = io::pipe()?;
-        let process = caller::own_command()?
+        let child = caller::own_command()?
             .env(ASSIGNMENT, assignment)
             .process_group(0)
             .stdin(Stdio::piped())
             .stdout(writer.try_clone()?)
             .stderr(writer)
-            .spawn()
-            .map(Process)?;
+            .spawn()?;
+        let process = Process::watch(child)?;
 
         let output = thread::Builder::new().spawn(move || {
             let mut output = Vec::new();
@@ -88,12 +93,32 @@ impl Assignment {
 }
 
 /// A child's process. Dropping it stops the run, and waits until its nodes are gone.
-struct Process(process::Child);
+struct Process {
+    child: process::Child,
+    /// The child's stdin stays open for as long as this exists, and no signal has arrived.
+    lifeline: Option<Sender<()>>,
+}
+
+impl Process {
+    /// Stops `child` as soon as this process gets a signal, however busy it is with its own run.
+    fn watch(mut child: process::Child) -> io::Result<Process> {
+        let stdin = child.stdin.take();
+        let (lifeline, end) = mpsc::channel();
+        let lifeline = Some(lifeline);
+
+        thread::Builder::new().spawn(move || {
+            let is_wanted = || end.recv_timeout(SIGNAL_INTERVAL) == Err(RecvTimeoutError::Timeout);
+            while is_wanted() && signals::signal_received().is_none() {}
+            drop(stdin);
+        })?;
+        Ok(Process { child, lifeline })
+    }
+}
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // Waiting closes stdin first.
-        let _ = self.0.wait();
+        self.lifeline = None;
+        let _ = self.child.wait();
     }
 }
 
@@ -120,13 +145,6 @@ impl Child {
         }
     }
 
-    /// Tells the run to stop, without waiting for it.
-    pub fn interrupt(&mut self) {
-        if let Ok((Process(process), _)) = &mut self.started {
-            process.stdin = None;
-        }
-    }
-
     /// Waits for the run to end, and returns its summary.
     pub fn finish(self) -> Summary {
         let failed = |reason| Summary::new(&Err(Failure::new(reason)), self.width);
@@ -143,7 +161,7 @@ impl Child {
             return summary;
         }
 
-        let status = process.0.wait();
+        let status = process.child.wait();
         let status = status.map_or_else(|error| error.to_string(), |status| status.to_string());
         failed(format!(
             "the testbed ended without a result ({status})\n{output}"
