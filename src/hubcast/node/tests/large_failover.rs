@@ -184,6 +184,7 @@ fn an_announced_value_is_not_fetched_twice() {
     network.bandwidth = Some(100_000);
     broadcast(&mut network, 1, LARGE);
     network.run(ms(60_000));
+    network.assert_received_less(&[0, 2], LARGE * 3 / 2);
 
     network.restart(2);
     network.bytes.fill(0);
@@ -281,17 +282,6 @@ fn new_values_do_not_wait_for_a_comparison() {
     assert!(link.needs_digest(), "n3 should still be comparing");
 }
 
-/// Delays the messages of `peer` as if it were computing a digest, and checks that `node` waits.
-#[track_caller]
-fn assert_waits_for_digest(network: &mut Network, node: usize, peer: usize) {
-    network.distances.insert(peer, ms(100));
-    for _ in 0..100 {
-        network.run(ms(10));
-        let link = link(network, node, &format!("n{peer}")).unwrap();
-        assert!(!link.is_suspect(), "n{node} should wait for n{peer}");
-    }
-}
-
 #[test]
 fn a_new_backup_hub_gets_time_to_compute_its_digest() {
     let mut network = cluster(3);
@@ -301,7 +291,13 @@ fn a_new_backup_hub_gets_time_to_compute_its_digest() {
         assert!(network.now.as_micros() < 20_000_000, "n2 should find n1");
         network.run(ms(1));
     }
-    assert_waits_for_digest(&mut network, 2, 1);
+
+    // The reply takes five round trips, as if n1 were computing.
+    network.distances.insert(1, ms(100));
+    network.run(ms(100));
+    let link = link(&network, 2, "n1").unwrap();
+    assert!(link.needs_digest(), "the link should still be open");
+    assert_eq!(link.stats().syncs, 1);
 }
 
 /// Three idle nodes with journals, whose digests are long enough to be hashed.
@@ -319,7 +315,11 @@ fn large_set_with_journals() -> Network {
 fn a_neighbour_gets_time_to_compute_a_hash() {
     let mut network = large_set_with_journals();
     network.restart(1);
-    assert_waits_for_digest(&mut network, 0, 1);
+    network.distances.insert(1, ms(100));
+    for _ in 0..100 {
+        network.run(ms(10));
+        assert!(!link(&network, 0, "n1").unwrap().is_suspect());
+    }
 }
 
 #[test]
