@@ -359,7 +359,9 @@ fn an_edited_star_is_traced_up_to_the_line_where_it_panics() {
     failed.stdout.assert_contains("flushes the batch");
     failed.stdout.assert_lacks("silence");
     let place = format!("n1 died; it panicked at src/star.rs:{line}:");
-    failed.stderr.assert_contains_all(&[&place, "out of range"]);
+    failed
+        .stderr
+        .assert_contains_all(&[place.as_str(), "out of range"]);
 
     let exited = trace(1, &format!("link.unacked.{drain}"), "std::process::exit(3)");
     exited.stderr.assert_contains("ended with exit status: 3");
