@@ -20,10 +20,15 @@ fn the_star_gets_the_same_partitions_and_its_own_directory() {
     let run = dir.join("store/latest").canonicalize().unwrap();
     let of_star = PathBuf::from(format!("{}-star", run.display()));
     let results = [&run, &of_star].map(|dir| fs::read_to_string(dir.join("results.json")).unwrap());
-    results[0].assert_contains(r#""msgs_per_op":2.5"#);
+    results[0].assert_contains(r#""msgs_per_op":2."#);
     results[1].assert_contains(r#""msgs_per_op":1."#);
     assert_eq!(list_partitions(&results[0]), list_partitions(&results[1]));
-    assert!(list_partitions(&results[1]).contains(&"hub"));
+    assert_eq!(list_partitions(&results[1]).last(), Some(&"hub"));
+    let row = stdout.lines().find(|row| row.contains("retransmitted"));
+    let counts = Vec::from_iter(row.unwrap().split_whitespace().skip(2));
+    for index in [0, 1] {
+        results[index].assert_contains(&format!(r#""retransmitted":{},"#, counts[index]));
+    }
     read("both-stored/store/index.html").assert_contains("-star/report.html");
 
     // A value is traced in hubcast's run, and the two runs are evicted together.
@@ -72,4 +77,16 @@ fn an_interruption_stops_the_stars_nodes_too() {
         .unwrap()
         .lines()
         .for_each(wait_for_exit);
+}
+
+#[test]
+fn a_run_of_one_node_deletes_an_older_run_of_the_star() {
+    let dir = empty_dir("both-outdated");
+    let of_star = dir.join("target/runs/efficient-star");
+    fs::create_dir_all(&of_star).unwrap();
+    fs::write(of_star.join("report.html"), "").unwrap();
+
+    let args = "efficient --virtual --bin star --node-count 2 --time-limit 1";
+    run_command(0, testbed(&dir, args));
+    assert!(!of_star.exists());
 }

@@ -7,6 +7,7 @@ mod text;
 
 mod blame;
 mod both_nodes;
+mod broken_stars;
 mod explanations;
 mod faulty_nodes;
 mod index;

@@ -4,6 +4,7 @@
 //! built-in testbed, or on the real Maelstrom if `options.maelstrom` is set. Each run gets an entry
 //! in the [list of runs](crate::report::store::index).
 
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -33,6 +34,9 @@ use crate::support::terminal::strip_controls;
 /// The permission bits that let a file's owner, its group or others execute it.
 const EXECUTE_BITS: u32 = 0o111;
 
+/// A random seed is below this number, so that it is easy to type.
+const RANDOM_SEEDS: u64 = 1_000_000;
+
 /// Runs a job `--test-count` times, and prints the reports. Returns whether to exit with status 0.
 /// As in Jepsen, the first failure ends the series.
 ///
@@ -40,7 +44,10 @@ const EXECUTE_BITS: u32 = 0o111;
 ///
 /// [`Failure`] if a run ends without a report.
 pub fn main(options: &Options) -> Result<bool, Failure> {
-    let options = with_maelstrom(options.clone())?;
+    let mut options = with_maelstrom(options.clone())?;
+    if needs_random_seed(&options) {
+        options.seed = RandomState::new().hash_one(()) % RANDOM_SEEDS;
+    }
     print_argument_notes(&options);
 
     let runs = options.test_count;
@@ -57,6 +64,11 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
         }
     }
     Ok(true)
+}
+
+/// Whether the run stands in for Maelstrom, which a script repeats to get other partitions.
+fn needs_random_seed(options: &Options) -> bool {
+    caller::is_maelstrom() && !options.has_seed && !options.virtual_time && !options.maelstrom
 }
 
 /// Points out the arguments that may not do what the user expects.
@@ -93,6 +105,8 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     } else {
         open_run_dir(&options.directory(), options.workload.name())?
     };
+    // An earlier run of both nodes may have left the star's half, which belongs to no run now.
+    cleanup::delete(&cleanup::star_directory(&dir.path), &[]);
     let result = match execute(options, &options.short_command(), &dir) {
         Ok(result) => result,
         Err(failure) => {
@@ -520,8 +534,9 @@ fn path_hint(name: &Path) -> Option<String> {
             "; compile the node with `{tool} build`, and pass the binary to --bin"
         )),
         // `--bin "python3 node.py"` is one word.
-        Some((program, args)) => find(program)
-            .map(|path| format!("; the arguments follow the program: --bin {path} {args}")),
+        Some((program, args)) => {
+            find(program).map(|path| format!("; end the command with --bin {path} -- {args}"))
+        }
         None if name.contains('/') => None,
         None => find(&name).map(|path| format!("; --bin needs a path, such as {path}")),
     }

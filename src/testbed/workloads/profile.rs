@@ -41,6 +41,11 @@ impl Kind {
         }
     }
 
+    /// Whether the request only asks for the nodes' state.
+    pub fn is_read(self) -> bool {
+        matches!(self, Kind::Read | Kind::Poll | Kind::ListCommittedOffsets)
+    }
+
     pub fn role(self) -> Role {
         match self {
             Kind::CommitOffsets => Role::SubRequest,

@@ -115,6 +115,7 @@ impl Summary {
             metrics.median,
             metrics.maximum,
             metrics.availability,
+            metrics.retransmitted,
         ];
         let numbers = numbers.map(|number| number.map_or(String::new(), |it| it.to_string()));
         let fields = vec![
@@ -155,8 +156,14 @@ impl Summary {
             return None;
         };
 
-        let numbers: [String; 4] = decode_strings(numbers)?.try_into().ok()?;
-        let [messages_per_op, median, maximum, availability] = numbers.map(|it| it.parse().ok());
+        let numbers: [String; 5] = decode_strings(numbers)?.try_into().ok()?;
+        let [
+            messages_per_op,
+            median,
+            maximum,
+            availability,
+            retransmitted,
+        ] = numbers.map(|it| it.parse().ok());
         Some(Summary {
             outcome: decode_outcome(label)?,
             missed_only_limits: *missed_only_limits,
@@ -173,6 +180,7 @@ impl Summary {
                     median,
                     maximum,
                     availability,
+                    retransmitted,
                 },
                 recoveries: decode_strings(recoveries)?,
                 counts: counts.to_string(),

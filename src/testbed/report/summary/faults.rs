@@ -178,6 +178,9 @@ fn describe_victims(fault: &Fault, names: &[String]) -> String {
 
     match &fault.shape {
         None => name(&fault.nodes),
+        Some(Shape::Split(side)) if side.len() > MAX_NAMED => {
+            format!("{} from the other {}", name(side), names.len() - side.len())
+        }
         Some(Shape::Split(side)) => format!("{} from the rest", name(side)),
         Some(Shape::OneWay(side)) => format!("{} from the rest, one way", name(side)),
         Some(Shape::Ring(unheard)) => format!("each node from {}", plural(*unheard, "peer")),

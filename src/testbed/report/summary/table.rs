@@ -1,11 +1,16 @@
 //! The table of a run's metrics, with a second column if the star has had the same run.
 
+use std::time::Duration;
+
 use super::Layout;
 use super::figures::{self, INTERRUPTED};
 use crate::explain::ExplainedRun;
+use crate::run::options::Job;
 use crate::run::result::{Fault, Limits, limits};
 use crate::support::terminal::Style;
-use crate::support::words::percent;
+use crate::support::words::{percent, plural};
+use crate::workloads::quantile;
+use crate::world::nemesis::OUTLAST;
 
 /// The columns that a row's name and first figure share.
 const FIRST_WIDTH: usize = 33;
@@ -23,13 +28,15 @@ pub struct Metrics {
     pub maximum: Option<f64>,
     /// The fraction of operations that succeeded.
     pub availability: Option<f64>,
+    /// How many deltas were retransmitted. Only `partition` shows it.
+    pub retransmitted: Option<f64>,
 }
 
 /// What a report of two runs shows of each. It is empty for a run that ended early.
 #[derive(Clone, Debug, Default)]
 pub struct Column {
     pub metrics: Metrics,
-    /// The time that each fault took to recover from.
+    /// The median time to recover from the random partitions, and the time for the last one.
     pub recoveries: Vec<String>,
     /// The numbers of operations and messages, as one unwrapped line.
     pub counts: String,
@@ -75,11 +82,16 @@ const LIMITED_ROWS: [LimitedRow; 3] = [
 
 impl ExplainedRun {
     fn metrics(&self) -> Metrics {
+        // The testbed recognises a retransmission only among deltas.
+        let server = self.counts.server;
+        let shows_retransmissions = self.options.job == Job::Partition && server.delta > 0;
+
         Metrics {
             messages_per_op: self.messages_per_op,
             median: self.stable_latency.map(|latency| latency.median as f64),
             maximum: self.stable_latency.map(|latency| latency.max as f64),
             availability: self.availability,
+            retransmitted: shows_retransmissions.then_some(server.retransmitted as f64),
         }
     }
 
@@ -96,12 +108,7 @@ impl ExplainedRun {
 
         Column {
             metrics: self.metrics(),
-            recoveries: self
-                .counts
-                .faults
-                .iter()
-                .map(Fault::format_recovery)
-                .collect(),
+            recoveries: self.format_recoveries(),
             counts: self.summary(Layout::FILE),
             details: tables.iter().map(|table| format!("{table}\n")).collect(),
             verdict: self.reasons().0,
@@ -109,8 +116,8 @@ impl ExplainedRun {
     }
 
     /// The metrics, next to the limits of the Gossip Glomers challenges that apply. A limit is `ok`
-    /// if both columns are under it. Rows for hubcast's latency target and for the share of
-    /// successful operations may follow.
+    /// if both columns are under it. Rows for hubcast's latency target, for retransmissions and for
+    /// the share of successful operations may follow.
     ///
     /// ```text
     ///                           hubcast        star      3d limit        3e limit
@@ -155,8 +162,16 @@ impl ExplainedRun {
             );
         }
 
-        if self.availability.is_some() && self.is_availability_notable() {
-            let shares = Vec::from_iter(columns.iter().map(|it| it.availability));
+        let retransmitted = Vec::from_iter(columns.iter().map(|it| it.retransmitted));
+        if retransmitted.iter().any(Option::is_some) {
+            let counts = format_figures(&retransmitted, |count| count.to_string());
+            text += &format_row("messages retransmitted", &counts, "");
+        }
+
+        // Of two nodes that replied to every request, the verdict says enough.
+        let shares = Vec::from_iter(columns.iter().map(|it| it.availability));
+        let is_perfect_pair = shares == [Some(1.0); 2];
+        if self.availability.is_some() && self.is_availability_notable() && !is_perfect_pair {
             text += &format_row("availability", &format_figures(&shares, percent), "");
         }
         text
@@ -170,37 +185,56 @@ impl ExplainedRun {
         is_meaningful || !self.is_available()
     }
 
-    /// Continues the [table](Self::metrics_table) with each partition's length, and how long hubcast
-    /// and the star took to recover from it. Empty if there were none.
+    /// The cells of the [`recovery_rows`](Self::recovery_rows).
+    fn format_recoveries(&self) -> Vec<String> {
+        let Some((last, earlier)) = self.counts.faults.split_last() else {
+            return Vec::new();
+        };
+
+        // A recovery that was not timed took too long for that, so it counts as the slowest.
+        let mut earlier = Vec::from_iter(earlier);
+        earlier.sort_by_key(|fault| fault.recovery.unwrap_or(Duration::MAX));
+        let faults = quantile(&earlier, 0.5).into_iter().chain([last]);
+        faults.map(Fault::format_recovery).collect()
+    }
+
+    /// Continues the [table](Self::metrics_table) of `partition` with the time that hubcast and the
+    /// star took to recover, and says what the last partition proves. Empty without partitions.
     ///
     /// ```text
-    /// recovery from each partition                   cut off
-    /// one-way, 2.6 s             320 ms      270 ms  12 nodes from the rest, one way
-    /// hub, 2.8 s                 430 ms interrupted  n0 from the rest
+    /// time from a partition's end until every node has every value
+    /// 4 random ones, median      370 ms     1420 ms
+    /// the last one               430 ms     1310 ms
     /// ```
     pub fn recovery_rows(&self, star: &Column, layout: Layout) -> String {
-        let faults = &self.counts.faults;
-        if faults.is_empty() {
+        let Some((last, earlier)) = self.counts.faults.split_last() else {
             return String::new();
-        }
+        };
+        let names = [
+            format!("{}, median", plural(earlier.len(), "random one")),
+            "the last one".into(),
+        ];
 
-        let heading = format!("  {}", self.victims_heading());
-        let mut text = format_row("recovery from each partition", &["", ""], &heading);
+        let mut text =
+            "\ntime from a partition's end until every node has every value\n".to_owned();
         let mut is_any_interrupted = false;
-        for (index, (fault, victims)) in faults.iter().zip(self.fault_victims()).enumerate() {
-            let length = fault.end.unwrap_or(fault.start) - fault.start;
-            let name = format!("{}, {:.1} s", fault.kind, length.as_secs_f64());
-            let of_star = star.recoveries.get(index).map_or(NO_FIGURE, String::as_str);
-            let times = [&fault.format_recovery(), of_star];
-
+        for (row, (name, of_hubcast)) in names.iter().zip(self.format_recoveries()).enumerate() {
+            let of_star = star.recoveries.get(row).map_or(NO_FIGURE, String::as_str);
+            let times = [&of_hubcast, of_star];
             is_any_interrupted |= times.contains(&INTERRUPTED);
-            text += &format_row(&name, &times, &format!("  {victims}"));
+            text += &format_row(name, &times, "");
         }
-
         if is_any_interrupted {
             text += &layout.sentence(self.explain_interruptions());
         }
-        text
+
+        let length = last.end.unwrap_or(last.start) - last.start;
+        text + &layout.sentence(&format!(
+            "The last one cut off the hub for {:.1} s, until {} s after the last write. With no new \
+             value to send, the nodes had to retransmit what it had dropped.",
+            length.as_secs_f64(),
+            OUTLAST.as_secs()
+        ))
     }
 }
 

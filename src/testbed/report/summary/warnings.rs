@@ -10,6 +10,9 @@ use crate::support::words::{duration, plural};
 use crate::workloads::{FindingKind, Rule};
 use crate::world::nemesis::FaultType;
 
+/// How long an ack may take, on top of the round trip. The star's takes one second.
+const MAX_ACK_DELAY: Duration = Duration::from_secs(3);
+
 impl ExplainedRun {
     /// Warnings to show even if the run passes, one sentence each.
     pub fn warnings(&self) -> Vec<String> {
@@ -46,6 +49,7 @@ impl ExplainedRun {
         // The stricter rules are those that the testbed checks and Maelstrom does not.
         if !fails {
             warnings.extend(self.warn_about_stricter_rules());
+            warnings.extend(self.describe_endless_retransmissions());
         }
         warnings.extend(self.describe_failed_requests());
         warnings.extend(self.describe_harmless_partitions());
@@ -104,12 +108,47 @@ impl ExplainedRun {
         })
     }
 
-    /// Warns if partitions were requested but none separated any nodes.
+    /// Warns of a node that kept retransmitting a delta for longer than its ack can take, and into
+    /// the second half of the quiet period, although the network dropped nothing.
+    fn describe_endless_retransmissions(&self) -> Option<String> {
+        let (options, counts) = (&self.options, &self.counts);
+        if options.network.loss > 0.0 {
+            return None;
+        }
+
+        let longest_wait = 2 * options.network.latency + MAX_ACK_DELAY;
+        let mut links = counts.late_retransmissions.iter().filter(|(_, period)| {
+            let is_late = period.end + options.load.quiet / 2 >= counts.final_start;
+            is_late && period.end - period.start > longest_wait
+        });
+        let (&(src, dest), _) = links.next()?;
+
+        // A delta may also go to a service, which has no node's name.
+        let names = options.node_ids();
+        let others = match links.count() {
+            0 => String::new(),
+            count => format!(" (and so on {})", plural(count, "other link")),
+        };
+        Some(format!(
+            "{} was still retransmitting to {} at the end{others}: the acks are missing, or do \
+             not stop it",
+            names[src],
+            names.get(dest)?
+        ))
+    }
+
+    /// Warns if partitions were requested, but none separated any nodes, or the last one proves
+    /// little.
     fn describe_harmless_partitions(&self) -> Option<String> {
         let options = &self.options;
         // The real Maelstrom's faults are not counted.
         let has_partitions =
             options.faults.types.contains(&FaultType::Partition) && !options.maelstrom;
+        if self.counts.is_minority_unwritten {
+            let text = "the nodes that the last partition cut off got no write meanwhile; raise \
+                        --rate or --concurrency";
+            return Some(text.into());
+        }
         if !has_partitions || self.counts.separations > 0 {
             return None;
         }

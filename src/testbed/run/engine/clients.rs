@@ -347,10 +347,17 @@ impl Clients {
     /// where clients take turns. If all the remaining clients are busy, the first free client goes,
     /// so client 0 and its node do more than their share. With few clients this changes the number
     /// of messages.
-    pub fn choose(&mut self, job: Job, load: &dyn Load) -> usize {
+    ///
+    /// The clients of the `preferred` nodes go first, if one is free.
+    pub fn choose(&mut self, job: Job, load: &dyn Load, preferred: &[usize]) -> usize {
         let mut free: Vec<usize> = (0..self.workers)
             .filter(|&client| self.is_free(client))
             .collect();
+        let is_preferred = |client: &usize| preferred.contains(&self.node_of(*client));
+        if free.iter().any(is_preferred) {
+            free.retain(is_preferred);
+        }
+
         if job != Job::Test {
             return self.draw_one_of(&free);
         }

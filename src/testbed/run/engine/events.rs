@@ -4,6 +4,7 @@ use super::addresses::RequestId;
 use super::{Engine, PROGRESS_INTERVAL, Phase};
 use crate::story::Action;
 use crate::support::failure::Failure;
+use crate::world::nemesis::LastPartition;
 use hubcast::time::Instant;
 
 #[derive(Debug)]
@@ -18,8 +19,12 @@ pub enum Queued {
     NextOperation,
     /// A request times out, unless it has completed.
     ClientTimeout { client: usize, id: RequestId },
-    /// A fault begins or ends.
+    /// A random fault begins or ends.
     Nemesis,
+    /// The random faults are over, and the last partition is near.
+    Calm,
+    /// The last partition begins.
+    LastPartition(LastPartition),
     /// The warm-up is over.
     StartOfStory,
     /// A story step is due.
@@ -36,6 +41,8 @@ pub enum Queued {
     InitTimeout { node: usize, incarnation: i64 },
     /// The time limit is reached.
     EndOfLoad,
+    /// The last partition may have outlasted the last write.
+    EndOfLastPartition,
     /// The quiet period is over.
     FinalRequests,
     /// This client may retry its final request.
@@ -112,12 +119,14 @@ impl Engine<'_> {
                 self.handle_client_timeout(now, client, id)?;
             }
             Queued::Nemesis => {
-                if self.phase == Phase::Load {
+                if !self.faults.is_nemesis_over {
                     let pause = self.faults.nemesis.draw_pause();
                     self.queue.schedule(due + pause, Queued::Nemesis);
                     self.handle_fault_step(now)?;
                 }
             }
+            Queued::Calm => self.end_random_faults(now)?,
+            Queued::LastPartition(last) => self.begin_last_partition(now, last)?,
 
             // A story's clock starts after a warm-up.
             Queued::StartOfStory => self.recording.record_begin(now)?,
@@ -150,6 +159,7 @@ impl Engine<'_> {
             // the clients' final requests.
             Queued::EndOfLoad if self.has_transcript => self.end_transcript()?,
             Queued::EndOfLoad => self.end_load(now)?,
+            Queued::EndOfLastPartition => self.end_last_partition(now)?,
             Queued::FinalRequests => self.begin_final_phase(now)?,
             Queued::NextFinalRequest(client) => {
                 self.clients.resume(client);

@@ -128,6 +128,8 @@ impl NodeSlot {
 #[derive(Debug)]
 pub struct Faults {
     pub nemesis: Nemesis,
+    /// Whether the nemesis has taken its last step.
+    pub is_nemesis_over: bool,
     pub slots: Vec<NodeSlot>,
     start_rng: Rng,
 }
@@ -136,6 +138,7 @@ impl Faults {
     pub fn new(options: &Options) -> Faults {
         Faults {
             nemesis: options.create_nemesis(options.seed),
+            is_nemesis_over: false,
             slots: (0..options.nodes.count)
                 .map(|_| NodeSlot::default())
                 .collect(),
@@ -162,7 +165,9 @@ impl Engine<'_> {
         }
     }
 
-    pub(super) fn end_faults(&mut self, now: Instant) -> Result<(), Failure> {
+    /// Ends the nemesis's active faults, and lets it begin no more.
+    pub(super) fn end_random_faults(&mut self, now: Instant) -> Result<(), Failure> {
+        self.faults.is_nemesis_over = true;
         while let Some(fault_type) = self.faults.nemesis.end_oldest() {
             self.end_fault(now, fault_type)?;
         }

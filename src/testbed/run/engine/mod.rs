@@ -28,6 +28,7 @@ mod faults;
 mod floods;
 mod inbox;
 pub mod interactive_steps;
+mod last_partition;
 mod lines;
 mod matching;
 mod net_log;
@@ -62,6 +63,7 @@ use events::Queued;
 use faults::Faults;
 use hubcast::time::Instant;
 use interactive_steps::InteractiveSteps;
+use last_partition::LastPartitionState;
 use lines::Outputs;
 use observations::Observations;
 use progress::Progress;
@@ -82,7 +84,7 @@ pub enum Phase {
     Init,
     Topology,
     Load,
-    /// The quiet period after the load.
+    /// After the load: the rest of the last partition, and then the quiet period.
     Quiet,
     /// The workload's final requests.
     Final,
@@ -110,6 +112,7 @@ pub struct Engine<'a> {
     clients: Clients,
     transport: Transport,
     faults: Faults,
+    last_partition: LastPartitionState,
     observations: Observations,
     outputs: Outputs,
     counts: Counts,
@@ -153,6 +156,7 @@ impl<'a> Engine<'a> {
             clients: Clients::new(options),
             transport: Transport::new(options),
             faults: Faults::new(options),
+            last_partition: LastPartitionState::default(),
             observations: Observations::new(options.nodes.count),
             outputs: Outputs::default(),
             counts: create_counts(options, load.as_ref(), now),

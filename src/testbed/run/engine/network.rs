@@ -322,7 +322,7 @@ impl Engine<'_> {
     fn count_message(&mut self, now: Instant, src: usize, dest: usize, body: &Json<'_>) {
         if self.phase != Phase::Extra {
             self.counts.last_message = Some(now);
-            self.transport.count(src, dest, body, &mut self.counts);
+            self.transport.count(now, src, dest, body, &mut self.counts);
         }
     }
 }

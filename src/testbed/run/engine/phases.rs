@@ -1,7 +1,7 @@
 //! The phases of a run, and the transitions between them.
 //!
 //! The nodes reply to `init`, then to `topology`. The load runs until the time limit, after which
-//! all faults end and the clients go quiet for a while. Each client then sends its final requests,
+//! the faults end and the clients go quiet for a while. Each client then sends its final requests,
 //! such as a read of all values, which give the checker everything it needs. Finally, the nodes are
 //! asked for their link counters. These only appear in the report, so any reply, or none, is fine.
 
@@ -81,19 +81,31 @@ impl Engine<'_> {
             // As in Maelstrom, the first fault begins with the load.
             self.queue.schedule(now, Queued::Nemesis);
         }
+        self.schedule_last_partition(now);
     }
 
-    /// Ends the load and all faults, and starts the quiet period.
+    /// Ends the load and the random faults.
     pub(super) fn end_load(&mut self, now: Instant) -> Result<(), Failure> {
         self.phase = Phase::Quiet;
         self.recording.record_end(now)?;
         self.clients.is_operation_due = false;
-        self.end_faults(now)?;
+        self.end_random_faults(now)?;
 
+        if self.last_partition.is_planned {
+            self.last_partition.last_write = now;
+            self.end_last_partition(now)
+        } else {
+            self.begin_quiet_period(now);
+            Ok(())
+        }
+    }
+
+    /// Starts the time that the nodes get to converge, with neither requests nor faults.
+    pub(super) fn begin_quiet_period(&mut self, now: Instant) {
+        self.counts.late_retransmissions.clear();
         self.clients.final_start = now + self.quiet_time();
         self.queue
             .schedule(self.clients.final_start, Queued::FinalRequests);
-        Ok(())
     }
 
     /// Whether the load has nothing left to do: the nodes are idle, no message is in flight, and
@@ -187,7 +199,7 @@ impl Engine<'_> {
     }
 
     /// Whether a quiet period and final requests follow the load. Strict runs always need them.
-    fn has_final_phase(&self) -> bool {
+    pub(super) fn has_final_phase(&self) -> bool {
         self.load.profile().has_final_phase || self.options.is_strict()
     }
 }

@@ -211,6 +211,7 @@ impl Engine<'_> {
         let counts = self.counts.of(operation.kind);
         counts.outcomes.ok += 1;
         counts.latency.push(now - operation.begun.time);
+        self.last_partition.handle_ok(now, operation);
 
         // During a fault, start timing how long the added value takes to reach the other nodes.
         if let Some(spread) = &mut self.observations.spread

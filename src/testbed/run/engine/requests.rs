@@ -103,7 +103,8 @@ impl Engine<'_> {
         let pause = self.clients.draw_pause(self.options);
         self.queue.schedule(due + pause, Queued::NextOperation);
 
-        let client = self.clients.choose(self.options.job, self.load.as_ref());
+        let (job, preferred) = (self.options.job, &self.last_partition.unwritten);
+        let client = self.clients.choose(job, self.load.as_ref(), preferred);
         self.counts.last_op = Some(self.host.now());
         let operation = self.draw_operation(client);
 
@@ -201,6 +202,8 @@ impl Engine<'_> {
             })?;
 
         self.load.handle_begin(operation);
+        let node = self.clients.node_of(client);
+        self.last_partition.handle_begin(node, operation);
         self.counts.ops += 1;
         self.counts.of(operation.kind).begun += 1;
         Ok(())

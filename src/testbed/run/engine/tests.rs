@@ -275,7 +275,8 @@ fn a_delta_without_values_counts_as_an_ack() {
         r#"{"type":"delta","messages":[7]}"#,
         r#"{"type":"delta","offset":1,"values":[],"ack":1}"#,
     ] {
-        transport.count(0, 1, &Json::parse(body.as_bytes()).unwrap(), &mut counts);
+        let body = Json::parse(body.as_bytes()).unwrap();
+        transport.count(Instant::ZERO, 0, 1, &body, &mut counts);
     }
     assert_eq!((counts.server.delta, counts.server.ack), (2, 1));
 }

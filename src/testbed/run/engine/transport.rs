@@ -13,6 +13,7 @@ use crate::run::result::Counts;
 use crate::world::network::Network;
 use crate::world::services::{self, Services};
 use hubcast::json::Json;
+use hubcast::time::Instant;
 
 /// The maximum number of bytes in flight between servers.
 ///
@@ -166,7 +167,14 @@ impl Transport {
     }
 
     /// Adds a message between servers to the `counts`.
-    pub fn count(&mut self, src: usize, dest: usize, body: &Json<'_>, counts: &mut Counts) {
+    pub fn count(
+        &mut self,
+        now: Instant,
+        src: usize,
+        dest: usize,
+        body: &Json<'_>,
+        counts: &mut Counts,
+    ) {
         for server in [src, dest] {
             self.message_counts[server] += 1;
             if !self.is_service(server) {
@@ -182,8 +190,11 @@ impl Transport {
             Some("sync") => messages.sync += 1,
             Some("delta") => {
                 messages.delta += 1;
-                let is_retransmission = self.track_stream(src, dest, body);
-                messages.retransmitted += u64::from(is_retransmission);
+                if self.track_stream(src, dest, body) {
+                    messages.retransmitted += 1;
+                    let periods = counts.late_retransmissions.entry((src, dest));
+                    periods.or_insert(now..now).end = now;
+                }
             }
             // Other programs' message types count only towards the total.
             _ => {}

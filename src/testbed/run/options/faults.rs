@@ -1,8 +1,10 @@
 //! Builds a run's fault schedule, and picks a seed whose partitions actually separate nodes.
 
+use std::time::Duration;
+
 use super::{Job, Options};
 use crate::support::rng::Rng;
-use crate::world::nemesis::{FaultType, Kind, Nemesis, separates_nodes};
+use crate::world::nemesis::{FaultType, Kind, LastPartition, Nemesis, separates_nodes};
 
 /// How many seeds `test` tries before giving up on finding one that separates nodes.
 const MAX_SEED_TRIES: u64 = 1000;
@@ -11,14 +13,46 @@ impl Options {
     /// Creates the nemesis that this run would have with `seed`.
     pub fn create_nemesis(&self, seed: u64) -> Nemesis {
         let faults = &self.faults;
-        let nemesis = Nemesis::new(&faults.types, faults.kind, faults.interval, seed);
         if faults.has_decisive_partitions {
-            nemesis.with_decisive_partitions(self.nodes.count, self.load.time_limit)
-        } else if self.has_jepsens_partitions() {
+            // The cluster is split in half, and stays so until the calm before the last partition.
+            let never = self.load.time_limit * 2;
+            return Nemesis::new(&faults.types, Some(Kind::Majority.name()), never, seed);
+        }
+
+        let nemesis = Nemesis::new(&faults.types, faults.kind, faults.interval, seed);
+        if self.has_jepsens_partitions() {
             nemesis.with_jepsen_partitions()
         } else {
             nemesis
         }
+    }
+
+    /// Plans the partition that ends this run; `None` if all of its faults are random.
+    pub fn plan_last_partition(&self) -> Option<LastPartition> {
+        let faults = &self.faults;
+        let is_planned = self.job == Job::Partition || faults.has_decisive_partitions;
+        if !is_planned || !faults.types.contains(&FaultType::Partition) {
+            return None;
+        }
+
+        // The worst case for our own nodes is to lose their hub.
+        let is_random = faults.has_decisive_partitions || self.has_jepsens_partitions();
+        let name = faults.kind.unwrap_or(Kind::Hub.name());
+        let kind = Kind::ALL.into_iter().find(|kind| kind.name() == name);
+        let kind = kind.filter(|_| !is_random);
+
+        let mut last = LastPartition::draw(kind, self.nodes.count, self.load.time_limit, self.seed);
+        if faults.has_decisive_partitions {
+            last.calm_from = self.first_partition_length();
+        }
+        Some(last)
+    }
+
+    /// A challenge's first partition lasts for 30 to 35% of the load, which is longer than a
+    /// client's 5 s timeout. A retry delay that keeps doubling recovers before the last one begins.
+    fn first_partition_length(&self) -> Duration {
+        let share = 0.3 + 0.05 * Rng::new(self.seed, "nemesis").fraction();
+        self.load.time_limit.mul_f64(share)
     }
 
     /// Whether to use only Jepsen's partition kinds. True if the run stands in for Maelstrom or

@@ -40,8 +40,7 @@ pub struct FaultOptions {
     pub kind: Option<&'static str>,
     /// The mean time between nemesis steps.
     pub interval: Duration,
-    /// Whether the partitions must expose a node that cannot tolerate them, whatever the seed: they
-    /// separate nodes, and the last one lasts until the load ends.
+    /// Whether the run has a challenge's two planned partitions instead of random ones.
     pub has_decisive_partitions: bool,
     /// The longest simulated CPU stall.
     pub stall: Duration,

@@ -42,8 +42,8 @@ const NEMESIS_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The nemesis interval for `partition`.
 ///
-/// This fits five partitions into 20 s. Each lasts long enough for most links to become suspect
-/// (1.6 s at 100 ms latency and the default target), and leaves time for the 0.6 s recovery.
+/// This fits four partitions before the last one. Each lasts long enough for most links to become
+/// suspect (1.6 s at 100 ms latency and the default target), and leaves time for the 0.6 s recovery.
 const PARTITION_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The nemesis interval for `crash`.

@@ -181,6 +181,11 @@ pub struct Counts {
     pub faults: Vec<Fault>,
     /// How many partitions [separated nodes](crate::world::nemesis::separates_nodes).
     pub separations: usize,
+    /// Whether no write was sent to the nodes that the last partition cut off.
+    pub is_minority_unwritten: bool,
+    /// For each (source, destination), the first and last retransmission since the quiet period
+    /// began.
+    pub late_retransmissions: BTreeMap<(usize, usize), Range<Instant>>,
     /// The periods when the run was starved of CPU.
     pub stalls: Vec<Stall>,
     /// How many of the messages between nodes those stalls can have caused. Only counted if the

@@ -1,7 +1,8 @@
-//! The partitions in the challenges and in `test` must expose a node that never retries.
+//! The partitions in `partition`, the challenges and `test` must expose a node that never retries.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use crate::test_text::Text;
 use hubcast::json::Json;
@@ -18,6 +19,7 @@ use crate::run::{ProgressLine, run_virtual};
 use crate::test_size::full_or_reduced;
 use crate::tests::lines::{addresses, field, list, send, text};
 use crate::tests::{in_scratch_dir, words};
+use crate::world::nemesis::{Kind, Shape};
 
 /// A broadcast node that sends each value to every other node once, and never retries.
 #[derive(Default)]
@@ -124,6 +126,74 @@ fn challenges_fail_only_the_node_that_never_retries() {
 #[ignore = "slow: ./run.sh test-long"]
 fn challenges_fail_only_the_non_retrying_node_across_many_seeds() {
     check_challenges(full_or_reduced(1..=100, 3..=3));
+}
+
+/// Checks that the last partition has a write on each side, and ends 3 s after the last write and
+/// 10 s before the final reads.
+fn check_last_partition(options: &Options) {
+    let command = options.command_line();
+    let (result, history) = in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        let (result, _) = run_virtual(options, recording, None, ProgressLine::Hidden).unwrap();
+        let history = std::fs::read_to_string(dir.join("history.jsonl")).unwrap();
+        (result, history)
+    });
+    let last = result.counts.faults.last().unwrap();
+    let (end, Some(Shape::Split(minority))) = (last.end.unwrap(), &last.shape) else {
+        panic!("the last partition of `{command}` should split the cluster: {last:?}");
+    };
+
+    let mut sides = BTreeSet::new();
+    for line in history.lines().filter(|line| line.contains("broadcast")) {
+        let event = Json::parse(line.as_bytes()).unwrap();
+        let time = Instant::from_micros(event.get("t").and_then(Json::as_count).unwrap());
+        assert!(end - time >= Duration::from_secs(3), "in `{command}`");
+        if time >= last.start {
+            let client = text(event.get("client").unwrap());
+            sides.insert(minority.contains(&client[1..].parse().unwrap()));
+        }
+    }
+    assert_eq!(sides.len(), 2, "both sides should get a write: `{command}`");
+    assert_eq!(result.counts.final_start - end, Duration::from_secs(10));
+}
+
+#[test]
+fn the_last_partition_outlasts_writes_on_both_sides() {
+    for seed in 1..=12 {
+        let args = format!("--virtual --bin star --node-count 9 --rate 5 --seed {seed}");
+        check_last_partition(&parse(Job::Partition, &args));
+
+        let mut challenge = parse(Job::Workload, &format!("{args} --nemesis partition"));
+        challenge.faults.has_decisive_partitions = true;
+        check_last_partition(&challenge);
+    }
+}
+
+#[test]
+fn the_last_partition_cuts_off_only_our_own_nodes_hub() {
+    let kind = |args| {
+        parse(Job::Partition, args)
+            .plan_last_partition()
+            .unwrap()
+            .kind
+    };
+    assert_eq!([kind(""), kind("--bin star")], [Kind::Hub; 2]);
+    assert_eq!(kind("--nemesis-kind one-way"), Kind::OneWay);
+    assert_eq!(kind("--bin /bin/cat --node-count 3"), Kind::One);
+
+    for (job, args) in [(Job::Test, TEST), (Job::Partition, "--nemesis kill")] {
+        assert!(parse(job, args).plan_last_partition().is_none(), "{args}");
+    }
+}
+
+#[test]
+fn a_last_partition_without_a_write_gets_a_warning() {
+    for (rate, is_expected) in [(0.1, true), (5.0, false)] {
+        let args = format!("--virtual --bin star --node-count 3 --rate {rate}");
+        let result = run_built_in(&parse(Job::Partition, &args));
+        let start = "the nodes that the last partition cut off got no write";
+        assert_eq!(has_warning(&result, start), is_expected, "with {args}");
+    }
 }
 
 const TEST: &str = "--virtual --bin star --time-limit 20 --rate 10 --nemesis partition";

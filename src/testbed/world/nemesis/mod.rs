@@ -13,22 +13,23 @@
 //! Third-party nodes get only Jepsen's kinds, because Maelstrom would not test them with the
 //! others.
 //!
-//! **Challenges.** A random schedule may never separate any nodes, so challenges use a
-//! [decisive](Nemesis::with_decisive_partitions) one.
+//! **The end.** A random schedule may never separate any nodes, and later requests repair what it
+//! drops. So `partition` and the challenges end with a planned [`LastPartition`].
 //!
 //! **Multiple fault types.** The types take turns, and one fault in four overlaps with a fault of
 //! another type. (Jepsen schedules each type independently, so some fault is nearly always active
 //! and recovery can't be observed.)
 
 mod kinds;
+mod last_partition;
 mod shape;
 
-use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::Duration;
 
 use crate::support::rng::Rng;
 pub use kinds::{Kind, Victims, separates_nodes};
+pub use last_partition::{LastPartition, OUTLAST};
 pub use shape::Shape;
 
 /// What a fault does. Its kind ([`Kind`] or [`Victims`]) says which nodes it hits.
@@ -152,8 +153,6 @@ pub struct Nemesis {
     pauses: ShuffledValues<Victims>,
     /// The active faults, oldest first.
     active: Vec<FaultType>,
-    /// Scheduled times between steps, used before any random ones.
-    planned_pauses: VecDeque<Duration>,
 }
 
 impl Nemesis {
@@ -180,42 +179,12 @@ impl Nemesis {
             kills: ShuffledValues::new(victims),
             pauses: ShuffledValues::new(victims),
             active: Vec::new(),
-            planned_pauses: VecDeque::new(),
         }
     }
 
     /// Restricts partitions to Jepsen's kinds.
     pub fn with_jepsen_partitions(mut self) -> Nemesis {
         self.partitions = ShuffledValues::new(&Kind::ALL[..Kind::JEPSEN_KINDS]);
-        self
-    }
-
-    /// Schedules two partitions that are sure to separate nodes during a load of this length.
-    /// Partitions must be the only fault type.
-    ///
-    /// The first splits the cluster in half, so that both sides take requests. It lasts for 30 to
-    /// 35% of the load, which in a challenge is longer than a client's 5 s timeout. The second
-    /// covers the last 3 to 4 s, so no later request can trigger the repair. A retry delay that
-    /// keeps doubling recovers from the first before the second begins, and from the second well
-    /// before the final reads.
-    ///
-    /// For loads of up to 30 s, Maelstrom could produce the same schedule: the kinds are Jepsen's,
-    /// and no pause within the load exceeds 20 s.
-    pub fn with_decisive_partitions(mut self, nodes: usize, load: Duration) -> Nemesis {
-        let first = load.mul_f64(0.3 + 0.05 * self.rng.fraction());
-        let last = Duration::from_secs_f64(3.0 + self.rng.fraction()).min(load / 5);
-        let healthy = load - first - last;
-        // The third pause outlasts the load, so the last partition heals when the load ends.
-        self.planned_pauses = [first, healthy, load].into();
-
-        // With fewer than four nodes, a minority third is empty.
-        let last_kind = if nodes >= 4 && self.rng.chance(0.5) {
-            Kind::MinorityThird
-        } else {
-            Kind::One
-        };
-        // Kinds are drawn from the back.
-        self.partitions.upcoming = vec![last_kind, Kind::Majority];
         self
     }
 
@@ -268,9 +237,7 @@ impl Nemesis {
 
     /// Draws the time until the next step.
     pub fn draw_pause(&mut self) -> Duration {
-        self.planned_pauses
-            .pop_front()
-            .unwrap_or_else(|| self.interval.mul_f64(0.5 + self.rng.fraction()))
+        self.interval.mul_f64(0.5 + self.rng.fraction())
     }
 
     /// Draws the next step in a cluster of `nodes` nodes.
@@ -362,41 +329,6 @@ mod tests {
                 assert_eq!(
                     separates, expected,
                     "whether {kind:?} separates any of {nodes} nodes"
-                );
-            }
-        }
-    }
-
-    #[test]
-    fn decisive_schedule_separates_nodes_early_and_late() {
-        let secs = Duration::from_secs;
-        for (nodes, load) in [(2, 20), (3, 20), (3, 30), (4, 20), (5, 20), (25, 20)] {
-            for seed in 0..200 {
-                let load = secs(load);
-                let spans: Vec<_> = Nemesis::new(&[FaultType::Partition], None, secs(10), seed)
-                    .with_decisive_partitions(nodes, load)
-                    .separations(nodes, load)
-                    .collect();
-                let context = format!("{nodes} nodes, seed {seed}: {spans:?}");
-                let [first, last] = &spans[..] else {
-                    panic!("expected two partitions with {context}")
-                };
-                let (pause, length) = (last.start - first.end, load - last.start);
-                assert!(
-                    first.start.is_zero() && first.end >= secs(6),
-                    "the first partition should start at once and last 6 s or more, with {context}"
-                );
-                assert!(
-                    (first.end..=secs(20)).contains(&pause),
-                    "the pause should be between the first partition's length and 20 s: {context}"
-                );
-                assert!(
-                    (secs(3)..=secs(4)).contains(&length),
-                    "the last partition should start 3 to 4 s before the load ends, with {context}"
-                );
-                assert_eq!(
-                    last.end, load,
-                    "the last partition should end when the load does, with {context}"
                 );
             }
         }

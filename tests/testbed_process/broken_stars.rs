@@ -1,0 +1,131 @@
+//! Every way to break the star's retransmit-until-ack, as an edit of `src/star.rs`, has a command
+//! that shows it.
+
+use crate::test_size::full_or_reduced;
+use crate::*;
+
+/// The line of `end_turn` that sets the retransmission timer.
+const TIMER: &str = "link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
+
+/// The README's experiment.
+const NO_TIMER: &str = "link.send_at = None;";
+
+/// Copies the source, replaces `right` with `wrong` in the star, and compiles `main`. Returns the
+/// directory, in which the program is called `node`.
+fn compile_edit(name: &str, (right, wrong): (&str, &str), main: &str) -> PathBuf {
+    let dir = empty_dir(&format!("broken-star-{name}"));
+    let mut copy = Command::new("cp");
+    run_command(0, copy.arg("-R").arg(root().join("src")).arg(&dir));
+
+    let path = dir.join("src/star.rs");
+    let source = fs::read_to_string(&path).unwrap();
+    assert_eq!(source.matches(right).count(), 1, "occurrences of {right}");
+    fs::write(path, source.replace(right, wrong)).unwrap();
+
+    let mut rustc = Command::new("rustc");
+    rustc.args(["--edition", "2024", "-O", "-o", "node", main]);
+    run_command(0, rustc.current_dir(&dir));
+    dir
+}
+
+/// Runs `partition` with an edited star on each seed. Checks the exit status and the screen.
+fn check_partition(name: &str, edit: (&str, &str), status: i32, expected: &str) {
+    let dir = compile_edit(name, edit, "src/testbed/nodes/lesson/stepper.rs");
+    for seed in full_or_reduced(1..=20, 1..=2) {
+        let mut command = testbed(
+            &dir,
+            &format!("partition --virtual --bin star --seed {seed}"),
+        );
+        command.env("RUN_SH_STEPPER", dir.join("node"));
+        run_command(status, command)
+            .stdout
+            .assert_contains(expected);
+    }
+}
+
+fn assert_partition_fails(name: &str, edit: (&str, &str)) {
+    check_partition(name, edit, 1, " lost");
+}
+
+/// These bugs lose a value only if the other direction is idle. Otherwise its acks carry it.
+fn assert_torture_fails(name: &str, edit: (&str, &str)) {
+    let dir = compile_edit(name, edit, "src/star.rs");
+    let stdout = run_command(1, testbed(&dir, "torture -w broadcast --bin ./node")).stdout;
+    stdout.assert_contains_all(&["\nFAIL: in '", " missing "]);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn partition_fails_a_star_that_never_retransmits() {
+    include_str!("../../README.md").assert_contains_all(&[TIMER, NO_TIMER]);
+    assert_partition_fails("never", (TIMER, NO_TIMER));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn partition_fails_a_star_that_retransmits_once() {
+    let sent = "link.sent = link.acked + count;
+            link.has_backlog = count < link.unacked.len();";
+    let once = "let is_new = link.acked + count > link.sent;";
+    let timer = "link.send_at = is_new.then_some(now + RETRANSMIT_AFTER);";
+    let right = format!("{sent}\n            {TIMER}");
+    assert_partition_fails("once", (&right, &format!("{once} {sent} {timer}")));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn partition_fails_a_star_that_forgets_what_it_sent() {
+    let forget = "link.unacked.drain(..count); link.acked += count;";
+    assert_partition_fails("forgets", (TIMER, &format!("{TIMER} {forget}")));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn partition_fails_a_star_that_counts_duplicates() {
+    let right = "link.received = link.received.max(offset + values.len());";
+    assert_partition_fails("duplicates", (right, "link.received += values.len();"));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn torture_fails_a_star_whose_timer_any_ack_stops() {
+    let right = "} else if link.unacked.is_empty() {";
+    assert_torture_fails("any-ack", (right, "} else {"));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn torture_fails_a_star_in_which_only_the_hub_retransmits() {
+    let wrong = TIMER.replace("count > 0", "count > 0 && self.is_hub");
+    assert_torture_fails("only-hub", (TIMER, &wrong));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn torture_fails_a_star_in_which_only_leaves_retransmit() {
+    let wrong = TIMER.replace("count > 0", "count > 0 && !self.is_hub");
+    assert_torture_fails("only-leaves", (TIMER, &wrong));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_star_that_never_acks_passes_with_a_warning() {
+    let edit = (r#""ack", link.received as i64"#, r#""ack", 0"#);
+    check_partition("no-ack", edit, 0, "was still retransmitting to");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn both_correct_nodes_pass_without_a_warning() {
+    for seed in full_or_reduced(1..=20, 2..=3) {
+        let args = format!("partition --virtual --seed {seed}");
+        let stdout = run(0, "correct-stars", &args).stdout;
+        stdout.assert_contains("this holds for both nodes");
+        stdout.assert_lacks("warning");
+        assert!(stdout.lines().count() < 24, "too long:\n{stdout}");
+
+        // Both nodes have recovered from losing their hub.
+        let row = stdout.lines().find(|it| it.starts_with("the last one"));
+        assert_eq!(row.unwrap().matches(" ms").count(), 2, "in:\n{stdout}");
+    }
+}
