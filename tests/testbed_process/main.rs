@@ -14,6 +14,7 @@ mod index;
 mod input;
 mod interruptions;
 mod maelstrom;
+mod node_arguments;
 mod old_journals;
 mod open_files;
 mod own_programs;

@@ -65,6 +65,25 @@ impl Command {
             _ => None,
         }
     }
+
+    /// Gives the arguments after `--` to the `--bin` program. `name` is the command's, for errors.
+    fn set_node_args(&mut self, name: &str, args: &[String]) -> Result<(), UsageError> {
+        let program = match self {
+            // A run parses them with its other options, because hubcast takes some too.
+            Command::Run(_) | Command::Help(_) => return Ok(()),
+            Command::Challenges(options) => &mut options.bin,
+            Command::Torture(options) => &mut options.bin,
+            Command::Trace(options) => &mut options.bin,
+            Command::Play(options) => &mut options.bin,
+            _ => return reject(format!("{name} takes no node options")),
+        };
+        let Some(program) = program else {
+            return reject(format!("{name} takes arguments after -- only with --bin"));
+        };
+
+        program.args = args.to_vec();
+        Ok(())
+    }
 }
 
 fn accepted_options(command: &str) -> Vec<Spec> {
@@ -103,13 +122,23 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
     };
 
     // A `--help` after `--` is meant for the node.
-    let (own_args, _) = args::split_node_args(args);
+    let (own_args, from_dashes) = args::split_node_args(args);
     let asks_for_help = own_args.iter().any(|arg| arg == "--help" || arg == "-h");
     if asks_for_help && !command.starts_with('-') {
         return show_help(command);
     }
 
-    match command.as_str() {
+    let mut parsed = parse_command(command, args)?;
+    if let [_, node_args @ ..] = from_dashes
+        && !node_args.is_empty()
+    {
+        parsed.set_node_args(command, node_args)?;
+    }
+    Ok(parsed)
+}
+
+fn parse_command(command: &str, args: &[String]) -> Result<Command, UsageError> {
+    match command {
         // Tests.
         "efficient" => parse_run(Options::new(Job::Efficient), args),
         "partition" => parse_run(Options::new(Job::Partition), args),
@@ -194,8 +223,7 @@ fn parse_test(args: &[String]) -> Result<Command, UsageError> {
     parse_run(defaults, &args)
 }
 
-/// Calls `set` for each option of a command that takes no node options. Returns up to `max_words`
-/// positional arguments.
+/// Calls `set` for each option before `--`. Returns up to `max_words` positional arguments.
 fn parse_options(
     command: &str,
     args: &[String],
@@ -203,13 +231,10 @@ fn parse_options(
     set: impl FnMut(Arg<'_>) -> Result<(), UsageError>,
 ) -> Result<Vec<String>, UsageError> {
     let specs = accepted_options(command);
-    let (words, node_args) = args::parse_with_words(&specs, args, set)?;
+    let (words, _) = args::parse_with_words(&specs, args, set)?;
 
     if let Some(word) = words.get(max_words) {
         return Err(args::unexpected_word(&specs, word));
-    }
-    if !node_args.is_empty() {
-        return reject(format!("{command} takes no node options"));
     }
     Ok(words)
 }
@@ -453,7 +478,8 @@ mod tests {
                 "challenges --virtual --bin x",
                 "--virtual runs hubcast in memory",
             ),
-            ("challenges -- --hubs 5", "challenges takes no node options"),
+            ("serve -- --hubs 5", "serve takes no node options"),
+            ("trace --bin x --log debug", "program, put it after --"),
             ("challenges --hubs 5", "--hubs is a node option, which only"),
             ("efficient --witin-ms 5", "did you mean --within-ms?"),
             ("efficient --hubs 0", "node option: --hubs takes a whole"),

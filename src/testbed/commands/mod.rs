@@ -35,6 +35,7 @@ pub mod trace;
 
 use std::path::{Path, PathBuf};
 
+use crate::nodes::program::Program;
 use crate::nodes::signals;
 use crate::recording::cleanup::NodeFiles;
 use crate::report::store::RunDir;
@@ -42,6 +43,7 @@ use crate::support::args::caller;
 use crate::support::failure::Failure;
 pub use crate::support::terminal::print;
 use crate::support::terminal::{clear_progress, is_interactive};
+use crate::support::words::join;
 pub use stderr::{print_abort, print_error};
 
 /// The path of `hubcast`, which is next to the testbed.
@@ -52,11 +54,19 @@ pub fn own_program() -> Result<PathBuf, Failure> {
     Ok(own.with_file_name("hubcast"))
 }
 
-/// The option ` --bin PATH`, to append to a command line; empty if there is no program.
-fn bin_option(program: Option<&Path>) -> String {
-    program
-        .map(caller::quote_path)
-        .map_or(String::new(), |path| format!(" --bin {path}"))
+/// ` --bin PATH` and any ` -- ARGS`, quoted for a shell; empty if there is no program. It must end
+/// the command line, because whatever follows would go to the node.
+fn bin_option(program: Option<&Program>) -> String {
+    let Some(program) = program else {
+        return String::new();
+    };
+
+    let mut text = format!(" --bin {}", caller::quote_path(program));
+    if !program.args.is_empty() {
+        text += " -- ";
+        text += &join(program.args.iter().map(|arg| caller::quote(arg)), " ");
+    }
+    text
 }
 
 /// Every program with this name on the `PATH`, in search order.

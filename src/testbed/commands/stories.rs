@@ -88,6 +88,10 @@ pub fn story_options(
     options.virtual_time = is_in_memory(program);
     options.nodes.bin = program.cloned();
     options.nodes.args = hubcast_args(story, program, dir);
+    if let Some(program) = program {
+        // hubcast takes an option's last value, so the user's arguments override the story's.
+        options.nodes.args.extend_from_slice(&program.args);
+    }
     Ok(options)
 }
 
@@ -189,5 +193,16 @@ mod tests {
         let expected = "--within-ms 400 --workload kafka --data-dir runs/data";
         assert_eq!(args.join(" "), expected);
         assert!(options("./node.py").unwrap().nodes.args.is_empty());
+    }
+
+    #[test]
+    fn the_users_arguments_override_the_storys_settings() {
+        let story = "within 400\n0 broadcast n1 11".parse().unwrap();
+        let mut program = Program::resolve("target/release/hubcast");
+        program.args = vec!["--within-ms=900".into()];
+
+        let options = story_options(&story, Some(&program), Path::new("")).unwrap();
+        let config = crate::run::options::node_config(&options.program_args()).unwrap();
+        assert_eq!(config.within, Duration::from_millis(900));
     }
 }

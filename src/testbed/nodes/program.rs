@@ -30,6 +30,9 @@ pub enum Kind {
 pub struct Program {
     path: PathBuf,
     pub kind: Kind,
+    /// The arguments after `--`, for a command that derives its runs' options itself. A command
+    /// that is a single run has them in its options instead.
+    pub args: Vec<String>,
 }
 
 impl Program {
@@ -54,7 +57,8 @@ impl Program {
             Some("hubcast") if !path.exists() || contains(&path, b"--within-ms") => Kind::Hubcast,
             _ => Kind::External,
         };
-        Program { path, kind }
+        let args = Vec::new();
+        Program { path, kind, args }
     }
 
     /// The lesson's `star`, regardless of what is in the current directory.
@@ -64,8 +68,8 @@ impl Program {
 
     /// The build of the lesson's `star` at this path.
     pub fn star_at(path: PathBuf) -> Program {
-        let kind = Kind::Star;
-        Program { path, kind }
+        let (kind, args) = (Kind::Star, Vec::new());
+        Program { path, kind, args }
     }
 
     /// Whether the testbed has a copy of this node that runs in virtual time.

@@ -109,11 +109,14 @@ impl Challenge {
     pub fn options(&self, challenges: &Challenges) -> Result<Options, Failure> {
         let words = |text: &str| Vec::from_iter(text.split_whitespace().map(String::from));
         let mut own_args = words(&challenges.run_options());
+        let mut node_args = words("--");
         if let Some(program) = challenges.program_for(self.number()) {
             own_args.extend(["--bin".into(), program.display().to_string()]);
+            node_args.extend(program.args);
         }
+
         let mut options = Options::new(Job::Workload)
-            .with(&[words(self.args), own_args.clone()].concat())
+            .with(&[words(self.args), own_args.clone(), node_args].concat())
             .map_err(|error| Failure::new(error.to_string()))?;
         options.job = Job::Challenge(self.id);
         options.seed = challenges.seed;

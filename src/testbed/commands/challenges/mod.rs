@@ -92,10 +92,12 @@ impl Challenges {
         })
     }
 
-    /// The program for challenge `id`, such as `3d` or `3d.py`. `None` for hubcast, or if the
-    /// directory has no such program.
-    fn program_for(&self, id: &str) -> Option<PathBuf> {
-        self.candidates(id).into_iter().next()
+    /// The program for challenge `id`, such as `3d` or `3d.py`, with its arguments. `None` for
+    /// hubcast, or if the directory has no such program.
+    fn program_for(&self, id: &str) -> Option<Program> {
+        let mut program = Program::resolve(self.candidates(id).first()?);
+        program.args = self.bin.as_ref()?.args.clone();
+        Some(program)
     }
 
     /// Candidate program files for a challenge. A source file next to its binary is ignored.

@@ -307,7 +307,7 @@ fn rerun_command(challenges: &Challenges, numbers: &[&str]) -> String {
     if let Some(jobs) = challenges.jobs {
         text += &format!(" --jobs {jobs}");
     }
-    text + &bin_option(challenges.bin.as_deref())
+    text + &bin_option(challenges.bin.as_ref())
 }
 
 /// Suggests `torture` for the user's most advanced passing program in each workload. Torture

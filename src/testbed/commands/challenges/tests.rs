@@ -278,8 +278,25 @@ fn a_custom_node_runs_all_challenges_without_extra_arguments() {
 }
 
 #[test]
+fn a_node_with_arguments_is_held_to_the_limits_of_3d() {
+    let text = scoreboard("3b 3d --bin node -- --fast a;b", |options| {
+        assert_eq!(options.program_args(), ["--fast", "a;b"]);
+        with_messages(35.0, options)
+    });
+    text.assert_contains_all(&[
+        "\n3d: FAIL: 35.00 messages per operation, over the limit of 30\n",
+        "./run.sh challenges 3d --bin node -- --fast 'a;b'\n",
+        "./run.sh torture -w broadcast --bin node -- --fast 'a;b'\n",
+    ]);
+}
+
+#[test]
 fn the_reported_command_reproduces_the_run() {
-    for args in ["--virtual --seed 7 --topology line", "--bin ./my-node"] {
+    for args in [
+        "--virtual --seed 7 --topology line",
+        "--bin ./my-node",
+        "--bin ./my-node -- --seed 3",
+    ] {
         let challenges = parse(args);
         for challenge in CHALLENGES {
             let options = challenge.options(&challenges).unwrap();

@@ -1,7 +1,5 @@
 //! Where a page's story comes from, and so which commands run it again.
 
-use std::ops::Deref;
-
 use hubcast::workload::Name;
 
 use crate::commands::bin_option;
@@ -31,13 +29,12 @@ impl Source<'_> {
             Source::BuiltIn(Some(workload)) => format!(" -w {}", workload.name()),
             Source::Playground | Source::File(_) => format!(" {}", self.quoted_file()),
         };
-        format!("trace{story}{}", bin_option(program.map(Program::deref)))
+        format!("trace{story}{}", bin_option(program))
     }
 
     /// The command that continues the story in the playground, in the same form.
     pub fn play_command(self, program: Option<&Program>) -> String {
-        let bin = bin_option(program.map(Program::deref));
-        format!("play --story {}{bin}", self.quoted_file())
+        format!("play --story {}{}", self.quoted_file(), bin_option(program))
     }
 
     /// Whether the user must download the story before [`Source::play_command`] works.

@@ -70,8 +70,7 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
     player.delete_old_plays(&stories);
     handle_signals();
 
-    let bin = quote_path(program);
-    let report = Report::new(&stories, &dir, &bin, is_verbose);
+    let report = Report::new(&stories, &dir, program, is_verbose);
     torture_and_report(&player, workload, &stories, report)
 }
 
@@ -307,8 +306,9 @@ mod tests {
             let finding = Finding::abort(&Failure::died(0));
             Some(Finding { symptom, ..finding })
         };
+        let program = Program::resolve("node");
         let replayed = |symptoms: [Symptom; 3]| {
-            let mut report = Report::new(&stories, Path::new(""), "node", false);
+            let mut report = Report::new(&stories, Path::new(""), &program, false);
             let failures = summarize_round(&stories[..3], symptoms.map(with).into(), &mut report);
             Vec::from_iter(failures.iter().map(|problem| problem.finding.symptom))
         };

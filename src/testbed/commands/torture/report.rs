@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use super::news::find_news;
 use super::plays::{Ended, Finding};
 use super::verdict::{Tally, Verdict, describe_verdict, labeled};
-use crate::commands::print;
+use crate::commands::{bin_option, print};
+use crate::nodes::program::Program;
 use crate::recording::writer::cannot_write;
 use crate::run::result::Outcome;
 use crate::support::args::caller::{self, quote_path};
@@ -30,8 +31,7 @@ pub struct Report<'a> {
     stories: &'a [BuiltIn],
     /// Where failed stories are saved.
     dir: &'a Path,
-    /// The program, quoted for the shell.
-    bin: &'a str,
+    bin: &'a Program,
     is_verbose: bool,
     told: Told,
     /// How many printed lines must stay on the screen.
@@ -44,7 +44,7 @@ pub struct Report<'a> {
 
 impl<'a> Report<'a> {
     /// Starts a report about the program `bin`, which saves failed stories in `dir`.
-    pub fn new(stories: &'a [BuiltIn], dir: &'a Path, bin: &'a str, is_verbose: bool) -> Self {
+    pub fn new(stories: &'a [BuiltIn], dir: &'a Path, bin: &'a Program, is_verbose: bool) -> Self {
         Report {
             stories,
             dir,
@@ -197,7 +197,7 @@ impl<'a> Report<'a> {
         fs::write(&file, &story.parsed.text).map_err(cannot_write(&file))?;
 
         let hubcast = caller::adapt_text("./run.sh");
-        let args = format!("{} --bin {}", quote_path(&file), self.bin);
+        let args = quote_path(&file) + &bin_option(Some(self.bin));
         Ok([
             Rank::Verdict.of(format!("rerun:  {hubcast} trace {args}\n")),
             Rank::Detail.of(format!("watch:  {hubcast} play {args}\n")),

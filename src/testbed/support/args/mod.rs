@@ -79,9 +79,11 @@ fn read_option<'a>(
 /// The error for an option that is not in `specs`, with a hint at what was meant.
 fn unknown_option(specs: &[Spec], name: &str) -> UsageError {
     if find_option(NODE_OPTIONS, name).is_some() {
+        let hint =
+            find_option(specs, "--bin").map_or("", |_| "; for a --bin program, put it after --");
         return UsageError(format!(
             "{name} is a node option, which only efficient, partition, crash, workload \
-             and test take"
+             and test take{hint}"
         ));
     }
 
