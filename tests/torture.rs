@@ -64,7 +64,7 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
 fn a_correct_node_passes() {
     let dir = empty_dir("sound");
     let output = run(0, &dir, "torture -w broadcast --bin star");
-    assert_eq!(verdict(&output), "PASS: 6 stories did not break star");
+    assert_eq!(verdict(&output), "PASS: 7 stories did not break star");
 }
 
 /// Tortures a log whose nodes share a file. `on_send` and `on_poll` run only in the story 'one'.

@@ -3,6 +3,10 @@
 //! They only use faults that occur in the challenges: no kills, no duplicates, and no latency
 //! above 100 ms. Kafka's challenges have no partitions, so its stories have no faults at all.
 //! Each story leaves the nodes a second after `init` to warm up.
+//!
+//! If one end of a link retransmits, the other end's replies can repair its own dropped messages.
+//! So in `unheard` and `deaf`, values cross n1's links in only one direction each. Between them,
+//! they test a hub's retransmissions and a leaf's, whichever node is the hub.
 
 use std::time::Duration;
 
@@ -37,12 +41,13 @@ pub fn for_workload(workload: Name) -> Vec<BuiltIn> {
         let stories = files.iter().map(|&(name, text)| BuiltIn::parse(name, text));
         stories.collect()
     };
-    let counter =
-        files!("counter": "one", "twice", "each", "after", "stream", "long", "away", "unheard");
+    let counter = files!(
+        "counter": "one", "twice", "each", "after", "stream", "long", "away", "unheard", "deaf"
+    );
 
     match workload {
         Name::Broadcast => {
-            parse(files!("broadcast": "one", "twice", "each", "stream", "away", "unheard"))
+            parse(files!("broadcast": "one", "twice", "each", "stream", "away", "unheard", "deaf"))
         }
         Name::Kafka => parse(files!("kafka": "one", "twice", "each", "after", "stream", "commit")),
         Name::GCounter => counter
@@ -131,9 +136,9 @@ mod tests {
     #[test]
     fn every_story_has_expect_all_and_an_adjustable_final_wait() {
         for (workload, count) in [
-            (Name::Broadcast, 6),
-            (Name::GCounter, 24),
-            (Name::PnCounter, 24),
+            (Name::Broadcast, 7),
+            (Name::GCounter, 27),
+            (Name::PnCounter, 27),
             (Name::Kafka, 6),
         ] {
             let stories = for_workload(workload);
