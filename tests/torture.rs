@@ -67,8 +67,8 @@ fn a_correct_node_passes() {
     assert_eq!(verdict(&output), "PASS: 7 stories did not break star");
 }
 
-/// Tortures a log whose nodes share a file. `on_send` and `on_poll` run only in the story 'one'.
-fn torture_log(status: i32, name: &str, on_send: &str, on_poll: &str) -> String {
+/// A log whose nodes share their files. `on_send` and `on_poll` run only in the story 'one'.
+fn log_script(on_send: &str, on_poll: &str) -> String {
     let cases = r#"*'"hello"'*) continue ;;
         *'"send"'*)
             msg=${line##*\"msg\":}; msg=${msg%%[,\}]*}
@@ -86,8 +86,22 @@ fn torture_log(status: i32, name: &str, on_send: &str, on_poll: &str) -> String 
         *) body="\"type\":\"list_committed_offsets_ok\",\"offsets\":{$(cat committed)}" ;;"#;
     let cases = cases.replace("ON_SEND", on_send);
     let node = shell_node(&cases.replace("ON_POLL", on_poll));
-    let script = format!("born=$(date +%s)\n{node}");
-    verdict(&torture_script(status, name, &script))
+    format!("born=$(date +%s)\ntouch committed\n{node}")
+}
+
+/// The verdict on a [`log_script`].
+fn torture_log(status: i32, name: &str, on_send: &str, on_poll: &str) -> String {
+    verdict(&torture_script(status, name, &log_script(on_send, on_poll)))
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_log_that_lists_an_offset_before_any_commit_gets_a_warning() {
+    let script = format!("echo '\"0\":0' > committed\n{}", log_script(":", ":"));
+    let output = torture_script(0, "lists-zero", &script);
+    output.unwrapped().assert_contains(
+        "warning: in 'commit', n1 listed offset 0 of key 0 as committed, but no client had",
+    );
 }
 
 #[test]
