@@ -27,11 +27,18 @@ pub enum FailureKind {
     NoReply,
     /// A node wrote a line that is not a message.
     MalformedLine,
-    /// A node sent another reply to the client of its `init`, which no longer exists.
+    /// A node sent another message to the client of its `init`, which no longer exists.
     ClosedClient,
     /// The user ended a `play` session.
     SessionEnded,
     Other,
+}
+
+impl FailureKind {
+    /// Whether Maelstrom stops reading a node's output after such a failure.
+    pub fn is_fatal_to_reader(self) -> bool {
+        matches!(self, FailureKind::MalformedLine | FailureKind::ClosedClient)
+    }
 }
 
 impl Failure {

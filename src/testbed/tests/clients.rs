@@ -23,6 +23,7 @@ enum Habit {
     RepliesToSenderOf(&'static str),
     DropsSeenIds,
     Ignores(&'static str),
+    /// Sends each reply twice, except for its `init_ok`.
     RepliesTwice,
     SendsNoBody,
     /// Replies to its third broadcast with an indefinite error, and acknowledges it right after.
@@ -111,7 +112,7 @@ impl Node for Beginner {
             _ => {}
         }
         send(out, &name, &client, &reply);
-        if self.habit == Habit::RepliesTwice {
+        if self.habit == Habit::RepliesTwice && kind != "init" {
             send(out, &name, &client, &reply);
         }
     }

@@ -282,6 +282,21 @@ impl<'a> Recorded<'a> {
         self.messages.iter().find(|each| each.id == late)
     }
 
+    /// The message whose line made the testbed stop reading a node. Such a line is in the recording
+    /// only if nothing but its recipient was wrong, as with a second `init_ok`.
+    fn find_rejected_message(&self, unread: &Unread) -> Option<&Message<'a>> {
+        let Trigger::Malformed { line, .. } = &unread.trigger else {
+            return None;
+        };
+        let json = Json::parse(line.as_bytes()).ok()?;
+        let last = self.messages.iter().rfind(|it| it.sent < unread.start)?;
+
+        let has_same_dest = *json.get("dest")?.as_str()? == *self.name(last.dest);
+        let has_same_id = json.get("body")?.get("in_reply_to") == last.body.get("in_reply_to");
+        let is_reply_of_node = last.src == Party::Node(unread.node) && !last.is_between_servers();
+        (is_reply_of_node && has_same_dest && has_same_id).then_some(last)
+    }
+
     /// The request and the late reply that made the testbed stop reading a node.
     fn find_late_reply(&self, unread: &Unread) -> Option<(&Message<'a>, &Message<'a>)> {
         let reply = self.find_late_message(unread)?;
@@ -407,6 +422,7 @@ impl<'a> Requests<'a> {
             let symptom = Symptom::Ignored(unread.trigger.finding_kind());
             let mut text = self.run.describe_unread(unread) + ". ";
             let mut shown = Vec::from_iter(self.run.find_late_message(unread));
+            shown.extend(self.run.find_rejected_message(unread));
             match late_exchange.and_then(|(request, reply)| Wakeup::find(self.run, request, reply))
             {
                 Some(wakeup) => {

@@ -71,6 +71,8 @@ impl Purpose {
 struct Entry {
     purpose: Purpose,
     last_msg_id: i64,
+    /// Whether it sent `init` and has its reply, at which point Maelstrom closes it.
+    has_init_ok: bool,
 }
 
 /// Every address that the run has opened.
@@ -83,6 +85,7 @@ impl Addresses {
         self.0.push(Entry {
             purpose,
             last_msg_id: 0,
+            has_init_ok: false,
         });
         Address(self.0.len() - 1)
     }
@@ -113,6 +116,14 @@ impl Addresses {
         (1..=self.last_request(id.address).msg_id).contains(&id.msg_id)
     }
 
+    pub fn note_init_ok(&mut self, address: Address) {
+        self.0[address.0].has_init_ok = true;
+    }
+
+    pub fn has_init_ok(&self, address: Address) -> bool {
+        self.0[address.0].has_init_ok
+    }
+
     pub fn find(&self, name: &str) -> Option<Address> {
         let number = client_number(name)?;
         (number < self.0.len()).then_some(Address(number))
@@ -126,6 +137,7 @@ impl Addresses {
     pub fn describe(&self, address: Address) -> String {
         match self.purpose(address) {
             Purpose::Init { .. } => format!("{address} (the client that sent init)"),
+            Purpose::Restart { .. } => format!("{address} (the client that restarted it)"),
             Purpose::Topology { .. } => format!("{address} (the client that sent topology)"),
             _ => address.to_string(),
         }

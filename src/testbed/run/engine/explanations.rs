@@ -91,7 +91,7 @@ impl Engine<'_> {
         let has_quote = failure.text.contains('\n');
         let separator = if has_quote { "\n" } else { "; " };
         let mut text = format!("{name} {}{separator}{exit_report}", failure.text);
-        if failure.kind == FailureKind::MalformedLine {
+        if failure.kind.is_fatal_to_reader() {
             text += "\nMaelstrom stops reading a node's output after such a line";
         }
         text += &self.describe_likely_causes(node, &failure, &exit_report);

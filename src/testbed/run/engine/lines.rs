@@ -81,11 +81,8 @@ impl Engine<'_> {
     /// Whether to continue without the failed node, as Maelstrom would.
     fn can_continue_after(&self, failure: &Failure) -> bool {
         let has_begun = !matches!(self.phase, Phase::Init | Phase::Topology);
-        let kills_reader = matches!(
-            failure.kind,
-            FailureKind::MalformedLine | FailureKind::ClosedClient
-        );
-        kills_reader && has_begun && self.options.job == Job::Test && self.options.has_quirks()
+        let is_like_maelstrom = self.options.job == Job::Test && self.options.has_quirks();
+        failure.kind.is_fatal_to_reader() && has_begun && is_like_maelstrom
     }
 
     /// Ignores all further output from a node, as Maelstrom would. `reason` is a sentence.

@@ -2,7 +2,8 @@
 //!
 //! A client changes its [address](super::addresses), such as `c3`, over the course of a run.
 //! Maelstrom *closes* an address once it has no more use for it, and a reply to a closed one kills
-//! the thread that reads the node's output. That is one of its [quirks](crate::run).
+//! the thread that reads the node's output. That is one of its [quirks](crate::run). The address
+//! that sent `init` is closed by its reply, but the one that sent `topology` stays open.
 
 use super::addresses::{Address, Purpose, RequestId};
 use super::clients::{Abandoned, Doubt, Request};
@@ -39,6 +40,10 @@ impl Engine<'_> {
         if self.phase == Phase::Stats {
             self.add_link_counters(src, address, body);
             return Ok(());
+        }
+
+        if self.clients.addresses.has_init_ok(address) {
+            return self.handle_message_after_init_ok(src, address, body);
         }
 
         let msg_id = self.read_in_reply_to(src, address, body);
@@ -85,6 +90,9 @@ impl Engine<'_> {
             // This address has sent `init` to a restarted node.
             Purpose::Restart { node, incarnation } if node == src => {
                 if self.clients.addresses.has_sent(id) {
+                    if acknowledged_type(body) == Some("init") {
+                        self.clients.addresses.note_init_ok(address);
+                    }
                     self.handle_init_ok_after_restart(now, src, incarnation, body)?;
                 }
             }
@@ -148,34 +156,32 @@ impl Engine<'_> {
             if is_first_operation {
                 self.clients.first_requests.answered.insert(node);
             }
+
+            if matches!(request, Request::Init) {
+                self.clients.addresses.note_init_ok(id.address);
+            }
             return self.complete_request(now, client, request, body);
         }
-        self.handle_stray_reply(src, client, id, body)
+
+        self.note_stray_reply(src, client, id, body);
+        Ok(())
     }
 
     /// Handles a reply from node `src` that names the request `id`, which `client` is not waiting
     /// for. Unless the reply is harmless, this notes the node's most likely bug as a problem.
-    ///
-    /// Fails only if the run imitates quirks and the reply goes to the address that sent `init`.
-    fn handle_stray_reply(
-        &mut self,
-        src: usize,
-        client: usize,
-        id: RequestId,
-        body: &Json<'_>,
-    ) -> Result<(), Failure> {
+    fn note_stray_reply(&mut self, src: usize, client: usize, id: RequestId, body: &Json<'_>) {
         let addresses = &self.clients.addresses;
         let purpose = addresses.purpose(id.address);
         let was_requested = addresses.has_sent(id);
         if was_requested && matches!(purpose, Purpose::Operations { .. }) {
             // A second or a late reply is harmless, as long as the client is still open.
-            return Ok(());
+            return;
         }
 
         // The reply may have the right address and the wrong `in_reply_to`.
         if let Some(text) = self.describe_wrong_in_reply_to(src, client, id) {
             self.note_unmatched_reply(Some(client), text);
-            return Ok(());
+            return;
         }
 
         // Or it may have the right `in_reply_to` and the wrong address.
@@ -184,8 +190,8 @@ impl Engine<'_> {
         let waiting_client = misdirected.as_ref().map(|reply| reply.client);
         let text = match misdirected {
             Some(reply) => reply.text,
-            // It is just a second reply to `init` or `topology`.
-            None if was_requested => return Ok(()),
+            // It is just a second reply to `topology`.
+            None if was_requested => return,
             None => format!(
                 "replied to {dest} with in_reply_to {}, which matches none of that client's \
                  requests",
@@ -193,8 +199,34 @@ impl Engine<'_> {
             ),
         };
 
-        // Maelstrom has closed the client that sent `init`, so it would stop reading this node.
-        if matches!(purpose, Purpose::Init { .. }) && self.options.has_quirks() {
+        let name = &self.node_ids[src];
+        self.note_unmatched_reply(waiting_client, format!("{name} {text}"));
+    }
+
+    /// Handles a message from node `src` to an address that sent `init` and has since closed.
+    ///
+    /// Maelstrom would stop reading the node, so this fails if the run imitates its quirks.
+    fn handle_message_after_init_ok(
+        &mut self,
+        src: usize,
+        address: Address,
+        body: &Json<'_>,
+    ) -> Result<(), Failure> {
+        let dest = self.clients.addresses.describe(address);
+        let misdirected = self.find_misdirected(src, &dest, body);
+        let waiting_client = misdirected.as_ref().map(|reply| reply.client);
+        let text = match (misdirected, type_of(body).unwrap_or("message")) {
+            (Some(reply), _) => reply.text,
+            (None, "init_ok") => {
+                format!("sent a second init_ok to {dest}, which had closed after the first")
+            }
+            (None, kind) => {
+                let kind = clip(kind);
+                format!("sent its {kind} to {dest}, which had closed after its init_ok")
+            }
+        };
+
+        if self.options.has_quirks() {
             return Err(Failure::of(src, text).with_kind(FailureKind::ClosedClient));
         }
         let name = &self.node_ids[src];

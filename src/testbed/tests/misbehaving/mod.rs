@@ -26,6 +26,7 @@ mod logs;
 mod message;
 mod missing_replies;
 mod refusals;
+mod repeated_replies;
 mod replay;
 mod replies;
 mod restarts;
