@@ -198,7 +198,7 @@ fn check_single_runs(case: Case) {
     if case.kind.is_limit() {
         assert_eq!(test.outcome(), Pass);
         let names_machine = show(&test).contains("the machine stalled");
-        assert_eq!(names_machine, case.outcome == Inconclusive, "{case:?}");
+        assert_eq!(names_machine, case.has_stalled, "{case:?}");
     } else {
         case.check("test", &show(&test));
         assert!(!test.exits_successfully());

@@ -21,6 +21,9 @@ pub struct Summary {
     pub exits_successfully: bool,
     /// Messages per operation, and the median and maximum latency with their units.
     pub figures: [String; 3],
+    /// The warning that stalls may have distorted the figures. It is about the machine, so a screen
+    /// with several runs gives it only once.
+    pub stall_warning: Option<String>,
     /// Why the run did not pass. If it did, the reasons are its warnings.
     pub brief: Brief,
     /// What the run adds to the report of another node's run.
@@ -76,6 +79,7 @@ impl Summary {
             may_be_repeated: ranking.may_be_repeated() && !result.options.virtual_time,
             exits_successfully: ranking.exits_successfully(),
             figures: figures(result),
+            stall_warning: result.warn_about_figures(),
             brief,
             column: result.column(Layout {
                 is_verbose: result.options.output.verbose,
@@ -95,6 +99,7 @@ impl Summary {
             may_be_repeated: ranking.may_be_repeated(),
             exits_successfully: false,
             figures: [NO_FIGURE; 3].map(String::from),
+            stall_warning: None,
             brief: Brief { evidence, reasons },
             column: Column::default(),
         }
@@ -124,6 +129,7 @@ impl Summary {
             Json::Bool(self.exits_successfully),
             Json::String(self.outcome.label().into()),
             encode_strings(&self.figures),
+            encode_strings(self.stall_warning.as_slice()),
             encode_parts(&self.brief.reasons),
             encode_parts(&self.brief.evidence),
             encode_strings(&numbers),
@@ -144,6 +150,7 @@ impl Summary {
             Json::Bool(exits_successfully),
             Json::String(label),
             figures,
+            stall_warning,
             Json::Array(reasons),
             Json::Array(evidence),
             numbers,
@@ -170,6 +177,7 @@ impl Summary {
             may_be_repeated: *may_be_repeated,
             exits_successfully: *exits_successfully,
             figures: decode_strings(figures)?.try_into().ok()?,
+            stall_warning: decode_strings(stall_warning)?.pop(),
             brief: Brief {
                 evidence: evidence.iter().map(decode_part).collect::<Option<_>>()?,
                 reasons: reasons.iter().map(decode_part).collect::<Option<_>>()?,

@@ -173,7 +173,7 @@ impl ExplainedRun {
     fn warn_about_slowness(&self) -> Option<String> {
         let is_rate_telling = self.options.maelstrom && !self.fails();
         let low_rate = self.describe_slow_clients().filter(|_| is_rate_telling);
-        self.stall_warning().or(low_rate)
+        self.blame_stalls().or(low_rate)
     }
 
     /// The rows of a cause's timeline, then its `sentence`, then the timeline's facts.

@@ -7,8 +7,35 @@ use crate::support::words::plural;
 const RERUN: &str = "may be why a limit was exceeded, so rerun when it is idle";
 
 impl ExplainedRun {
-    /// Warns about stalls that explain something, unless the verdict itself is about them.
+    /// Warns about stalls that explain a problem or distort the figures, unless the verdict itself
+    /// is about them.
     pub fn stall_warning(&self) -> Option<String> {
+        if self.ranking().is_spoilt_by_stalls() {
+            return None;
+        }
+        self.blame_stalls().or_else(|| self.warn_about_figures())
+    }
+
+    /// Warns of more than a few brief stalls, whatever the verdict. With its label, the sentence
+    /// fits one line of 80 columns.
+    pub fn warn_about_figures(&self) -> Option<String> {
+        // Simulated stalls are part of the experiment.
+        if self.options.virtual_time {
+            return None;
+        }
+
+        let time_limit = self.options.load.time_limit;
+        let seconds = self
+            .stall_effect()
+            .noticeable_time(time_limit)?
+            .as_secs_f64();
+        Some(format!(
+            "the machine stalled for {seconds:.1} s in all, so the figures may be too high"
+        ))
+    }
+
+    /// Says which problem the stalls may explain, unless the verdict itself is about them.
+    pub(super) fn blame_stalls(&self) -> Option<String> {
         let ranking = self.ranking();
         if ranking.is_spoilt_by_stalls() {
             return None;
@@ -55,9 +82,9 @@ impl ExplainedRun {
         )
     }
 
-    /// Describes stalls that don't merit a [warning](ExplainedRun::stall_warning), for `--verbose`.
+    /// Describes stalls that explain no problem, for `--verbose`.
     pub fn stall_note(&self) -> Option<String> {
-        if self.stall_warning().is_some() {
+        if self.blame_stalls().is_some() {
             return None;
         }
         let stalls = self.describe_stalls()?;
@@ -107,5 +134,58 @@ fn name_problem(finding: &Finding) -> &'static str {
         Some(Metric::Median) => "the median latency",
         Some(_) => "the maximum latency",
         None => "missing replies or data",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use hubcast::time::Instant;
+
+    use super::*;
+    use crate::cli::run_options;
+    use crate::nodes::stalls::Stall;
+    use crate::run::result::{Counts, RunResult};
+    use crate::test_text::Text;
+    use crate::workloads::Verdict;
+
+    /// A run of 20 s in which five nodes stall together, `count` times for `length` milliseconds.
+    fn stalled(count: u64, length: u64, verdict: Verdict) -> ExplainedRun {
+        let stall = |index: u64| Stall {
+            node: Some(index as usize % 5),
+            end: Instant::from_millis(1000 + index / 5 * 100),
+            time: Duration::from_millis(length),
+        };
+        let counts = Counts {
+            stalls: (0..5 * count).map(stall).collect(),
+            ..Counts::default()
+        };
+        RunResult::new(&run_options("partition --time-limit 20"), counts, verdict).into()
+    }
+
+    #[test]
+    fn only_long_or_frequent_stalls_get_a_warning() {
+        let has_warning = |count, length| {
+            let run = stalled(count, length, Verdict::default());
+            run.stall_warning().is_some()
+        };
+        assert!(!has_warning(0, 0));
+        assert!(!has_warning(1, 249) && has_warning(1, 250));
+        assert!(!has_warning(99, 20) && has_warning(100, 20));
+    }
+
+    #[test]
+    fn stalled_figures_say_so_in_one_line_whatever_the_verdict() {
+        let mut wrong = Verdict::default();
+        wrong.problems.add("a wrong reply".into());
+
+        for (verdict, outcome) in [(Verdict::default(), Outcome::Pass), (wrong, Outcome::Fail)] {
+            let run = stalled(150, 80, verdict);
+            assert_eq!(run.outcome(), outcome);
+            run.text().assert_contains(
+                "\nwarning: the machine stalled for 12.0 s in all, so the figures may be too high\n",
+            );
+        }
     }
 }

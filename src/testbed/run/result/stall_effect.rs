@@ -17,6 +17,12 @@ use crate::workloads::{StableItem, quantile};
 /// goes out with the next one, and a message presumed lost is retransmitted after a second.
 pub const MIN_RECOVERY: Duration = Duration::from_secs(1);
 
+/// A stall this long shows in the maximum latency, whatever the length of the run.
+const NOTICEABLE_STALL: Duration = Duration::from_millis(250);
+
+/// Briefer stalls distort the figures once they add up to this share of the time limit.
+const NOTICEABLE_SHARE: f64 = 0.1;
+
 /// What a run's stalls can have done to its values.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StallEffect {
@@ -36,6 +42,17 @@ impl StallEffect {
             max_delay: longest.unwrap_or_default() * MAX_STALLS_MET,
             recovery: target.unwrap_or_default().max(MIN_RECOVERY),
         }
+    }
+
+    /// For how long anything stalled, if that can distort the figures of a run with this
+    /// `time_limit`. `None` for a few brief stalls, which any machine has.
+    pub fn noticeable_time(&self, time_limit: Duration) -> Option<Duration> {
+        let times = self.periods.iter().map(|period| period.time);
+        let total: Duration = times.clone().sum();
+
+        let has_long_stall = times.max()? >= NOTICEABLE_STALL;
+        let has_many = total >= time_limit.mul_f64(NOTICEABLE_SHARE).max(NOTICEABLE_STALL);
+        (has_long_stall || has_many).then_some(total)
     }
 
     /// The median latency of these values without the stalls, in milliseconds.
