@@ -129,7 +129,6 @@ fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layou
     let mut parts = vec![
         Rank::Verdict.of(hubcast.metrics_table(Some(&star.column), layout)),
         Rank::Detail.of(hubcast.recovery_rows(&star.column, layout)),
-        Rank::Verdict.of("\n"),
     ];
 
     let own = Summary::completed(hubcast, notes_width("hubcast"));
@@ -137,6 +136,7 @@ fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layou
         Node::new("hubcast", own, dirs[0]),
         Node::new("star", star, dirs[1]),
     ];
+    parts.push(Rank::Verdict.of(end_table(&nodes, layout)));
     parts.push(Rank::Aside.of(describe_counts(&nodes, layout)));
 
     if nodes
@@ -158,6 +158,14 @@ fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layou
     } else {
         screen::fit(&parts, HEADLINE_LINES)
     }
+}
+
+/// The blank line after the table. A warning about stalls takes its place, so that it always fits.
+fn end_table(nodes: &[Node], layout: Layout) -> String {
+    let mut warnings = nodes.iter().flat_map(|node| &node.summary.stall_warning);
+    warnings
+        .next()
+        .map_or("\n".into(), |text| layout.warning(text))
 }
 
 /// A line for each node that counts its operations and messages, followed by any details.
@@ -214,8 +222,13 @@ fn describe_failure(nodes: &[Node; 2], layout: Layout) -> Vec<Part> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use hubcast::time::Instant;
+
     use super::*;
     use crate::cli::run_options;
+    use crate::nodes::stalls::Stall;
     use crate::run::result::{Counts, Quantiles, RunResult};
     use crate::test_text::Text;
     use crate::workloads::Verdict;
@@ -267,6 +280,37 @@ mod tests {
             dirs,
             Layout::for_terminal(),
         )
+    }
+
+    #[test]
+    fn stalls_in_either_run_are_mentioned_once_and_cost_no_line() {
+        let options = run_options("partition");
+        let run = |stalled_ms| {
+            let mut counts = Counts::default();
+            counts.stalls.push(Stall {
+                node: None,
+                end: Instant::from_millis(1000),
+                time: Duration::from_millis(stalled_ms),
+            });
+            ExplainedRun::from(RunResult::new(&options, counts, Verdict::default()))
+        };
+        let show = |of_hubcast, of_star| {
+            let star = Summary::completed(&run(of_star), notes_width("star"));
+            let star = Summary::decode(&star.encode()).unwrap();
+            report(
+                &run(of_hubcast),
+                star,
+                [Path::new("none"); 2],
+                Layout::for_terminal(),
+            )
+        };
+
+        let idle = show(20, 20);
+        idle.assert_lacks("stalled");
+        for text in [show(300, 20), show(20, 300), show(300, 300)] {
+            assert_eq!(text.matches("stalled").count(), 1, "in:\n{text}");
+            assert_eq!(screen::height(&text), screen::height(&idle));
+        }
     }
 
     #[test]

@@ -7,13 +7,14 @@ use super::list::{CHALLENGES, Challenge, numbers};
 use super::schedule::{self, FirstAttempt, Runner};
 use crate::commands::bin_option;
 use crate::commands::child::Summary;
-use crate::report::summary::nonzero;
+use crate::report::summary::{Layout, nonzero};
 use crate::run::options::DEFAULT_SEED;
 use crate::run::result::{Outcome, limits};
 use crate::support::args::caller;
 use crate::support::failure::Failure;
 use crate::support::screen::{self, Part, Rank};
 use crate::support::terminal::{fill, paint};
+use crate::support::words::list;
 
 /// The workloads that `torture` has stories for.
 const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
@@ -49,10 +50,16 @@ pub fn run(
     print(&table);
 
     let mut results = Vec::new();
+    let mut stalled = Vec::new();
     let add_result = |run: &'static Challenge, summary: Summary, first: Option<FirstAttempt>| {
         let mut rows = result_rows(challenges, run, &summary);
         if let Some(first) = &first {
             rows += &first_attempt_rows(first);
+        }
+        if summary.stall_warning.is_some() {
+            stalled.push(run.id.to_owned());
+        } else if first.is_some_and(|first| first.summary.stall_warning.is_some()) {
+            stalled.push(format!("attempt 1 of {}", run.id));
         }
         print(&rows);
         table += &rows;
@@ -67,6 +74,9 @@ pub fn run(
     };
     schedule::run_all(&runs, challenges.capacity(), runner, add_result)?;
 
+    let warning = warn_about_stalls(&stalled);
+    print(&warning);
+
     let has_passed = !runs.is_empty() && results.iter().all(Finished::has_passed);
     if has_passed {
         print(&describe_success(challenges, &results, all_reports));
@@ -76,9 +86,21 @@ pub fn run(
         // A long table may scroll away, since the verdict names the runs again.
         let height = screen::height(&table);
         let kept = if height <= MAX_TABLE { height } else { 0 };
-        print(&screen::fit(&describe_failure(challenges, &results), kept));
+        let used = kept + screen::height(&warning);
+        print(&screen::fit(&describe_failure(challenges, &results), used));
     }
     Ok(has_passed)
+}
+
+/// Names the `stalled` runs, whose figures may be distorted. Empty if there are none.
+fn warn_about_stalls(stalled: &[String]) -> String {
+    if stalled.is_empty() {
+        return String::new();
+    }
+
+    let runs = list(stalled);
+    let text = format!("the machine stalled in {runs}, so those figures may be too high");
+    Layout::for_terminal().warning(&text)
 }
 
 /// A run that has ended.

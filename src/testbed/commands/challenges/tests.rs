@@ -342,6 +342,22 @@ fn warns_when_a_passing_run_sends_too_many_messages() {
 }
 
 #[test]
+fn one_warning_names_the_runs_in_which_the_machine_stalled() {
+    let text = scoreboard("1 3a 3b", |options| {
+        let mut result = result(options)?;
+        let is_brief = options.job == Job::Challenge("3a");
+        result.counts.stalls.push(Stall {
+            node: None,
+            end: Instant::from_millis(1000),
+            time: Duration::from_millis(if is_brief { 20 } else { 300 }),
+        });
+        Ok(result)
+    });
+    text.assert_contains("\nwarning: the machine stalled in 1 and 3b, so those figures may be");
+    assert_eq!(text.matches("stalled").count(), 1, "in:\n{text}");
+}
+
+#[test]
 fn an_inconclusive_run_is_retried_once_on_its_own() {
     let args = "3b 3d --jobs 3";
     let (text, starts) = run_scoreboard(args, stalled);

@@ -160,7 +160,7 @@ const BRIEF: Layout = Layout {
 fn harmless_stalls_are_shown_only_with_verbose() {
     for (job, stall, outcome) in [
         (Job::Partition, (9300, 20), Outcome::Pass),
-        (Job::Partition, (9300, 2000), Outcome::Pass),
+        (Job::Partition, (9300, 200), Outcome::Pass),
         (Job::Efficient, (2500, 20), Outcome::Fail),
     ] {
         let result = stalled(&Options::new(job), &[stall]);
