@@ -44,25 +44,25 @@
 //! ```
 //!
 //! `src/flood.rs` is the naive node that this one improves on, and `src/star.py` is
-//! this node in Python. Afterwards, read the four small modules below, which are all it needs.
+//! this node in Python. Afterwards, read the three modules in `src/star/`, which are all it needs.
 
-#[allow(
-    unused,
-    reason = "the full node shares these modules, and uses more of this one"
-)]
-pub mod json;
-pub mod message;
-pub mod stdio;
-pub mod time;
+#[path = "star/json.rs"]
+mod json;
+#[path = "star/message.rs"]
+mod message;
+#[path = "star/stdio.rs"]
+mod stdio;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
 use json::Json;
-use message::{ErrorCode, Message, Refusal, Value};
-use stdio::{Arrival, Input, Line, LogOutput};
-use time::Instant;
+use message::{ErrorCode, Field, Message, Refusal, Value};
+use stdio::Input;
+
+/// A point in time, counted from the node's start, so that tests can simulate time.
+pub type Instant = Duration;
 
 /// How long the hub batches values. With two hops of 100 ms, a value takes at most 390 ms unless a
 /// message is dropped. Challenge 3d allows a median of 400 ms and a maximum of 600 ms.
@@ -137,7 +137,7 @@ impl Star {
         let json = message::parse(line)?;
         let message = Message::read(&json)?;
         // Replying to a reply could start an endless exchange.
-        if message.is_reply {
+        if message.body.get("in_reply_to").is_some() {
             return Err("a reply, but this node sends no requests".into());
         }
 
@@ -153,7 +153,7 @@ impl Star {
         out: &mut Vec<u8>,
     ) -> Result<(), Refusal> {
         let Message { src, body, .. } = *message;
-        let kind = message.kind()?;
+        let kind = body.text("type")?;
         if self.id.is_empty() && kind != "init" {
             return Err(ErrorCode::TemporarilyUnavailable.because("init must come first"));
         }
@@ -162,7 +162,7 @@ impl Star {
             // A repeated `init` must not reset the links.
             "init" if !self.id.is_empty() => "init_ok",
             "init" => {
-                let nodes = body.list("node_ids", "a string", Json::as_str)?;
+                let nodes = body.texts("node_ids")?;
                 self.init(body.text("node_id")?, &nodes)?;
                 "init_ok"
             }
@@ -174,20 +174,21 @@ impl Star {
             }
             "read" => "read_ok",
             "delta" => {
-                let offset = body.count("offset")? as usize;
-                let values = body.read("values", "an array", Json::as_array)?;
-                let ack = body.count("ack")? as usize;
+                let offset = body.count("offset")?;
+                let values = body.items("values")?;
+                let ack = body.count("ack")?;
                 self.handle_delta(now, src, offset, values, ack)?;
                 "delta_ok" // Nodes send no `msg_id`, so they never get this.
             }
             _ => return Err(ErrorCode::NotSupported.because("unknown message type")),
         };
 
-        message.reply(out, &self.id, reply, |fields| {
-            if kind == "read" {
-                fields.list("messages", &self.values, Value::encode);
-            }
-        });
+        if kind == "read" {
+            let values = message::list(&self.values);
+            message.reply(out, &self.id, reply, &[("messages", &values)]);
+        } else {
+            message.reply(out, &self.id, reply, &[]);
+        }
         Ok(())
     }
 
@@ -231,7 +232,7 @@ impl Star {
         now: Instant,
         sender: &str,
         offset: usize,
-        values: &[Json<'_>],
+        values: &[Json],
         ack: usize,
     ) -> Result<(), String> {
         let link = self.links.iter_mut().find(|link| link.neighbour == sender);
@@ -275,12 +276,12 @@ impl Star {
             // Include the unacknowledged values, even if only our ack is due. The message then
             // supersedes all earlier ones, so it does not matter whether they arrived.
             let values = link.next_values();
-            message::write(out, &self.id, &link.neighbour, |fields| {
-                fields.word("type", "delta");
-                fields.int("offset", link.acked as i64);
-                fields.list("values", values, Value::encode);
-                fields.int("ack", link.received as i64);
-            });
+            let fields: [Field<'_>; 3] = [
+                ("offset", &link.acked),
+                ("values", &message::list(values)),
+                ("ack", &link.received),
+            ];
+            message::write(out, &self.id, &link.neighbour, "delta", &fields);
 
             let count = values.len();
             link.sent = link.acked + count;
@@ -308,35 +309,24 @@ fn main() -> io::Result<()> {
     let mut star = Star::default();
     let mut out = Vec::new();
     let mut input = Input::stdin()?;
-    let mut log = LogOutput::stderr()?;
     let output = stdio::unbuffered(io::stdout())?;
-
-    // Our `Instant` counts from node startup, so tests can simulate time.
     let start = std::time::Instant::now();
-    let clock = || Instant::ZERO + start.elapsed();
 
-    loop {
-        // If the deadline has passed, the difference is zero.
-        let wait = star.poll_timeout().map(|deadline| deadline - clock());
-        let arrival = input.wait_and_read(wait, &mut log)?;
+    while !input.has_ended {
+        let deadline = star.poll_timeout();
+        let wait = deadline.map(|deadline| deadline.saturating_sub(start.elapsed()));
+        let lines = input.wait_and_read(wait)?;
 
-        let now = clock();
-        while let Some(line) = input.lines.next_line() {
-            let result = match line {
-                Line::Complete(line) => star.handle_line(now, line, &mut out),
-                Line::TooLong => Err("the line is too long".into()),
-            };
-            if let Err(reason) = result {
-                log.push(&format!("ignored: {reason}"));
+        let now = start.elapsed();
+        for line in lines {
+            if let Err(reason) = line.and_then(|line| star.handle_line(now, &line, &mut out)) {
+                stdio::log(&format!("ignored: {reason}"));
             }
         }
 
         star.end_turn(now, &mut out);
         stdio::write_all(&output, &out)?;
         out.clear();
-        log.flush(Duration::ZERO);
-        if arrival == Arrival::End {
-            return Ok(());
-        }
     }
+    Ok(())
 }

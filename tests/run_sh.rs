@@ -13,7 +13,24 @@ mod text;
 use processes::{empty_dir, output, quote, root, run_command, write_program};
 use text::Text;
 
-const PROGRAMS: &str = "--bin hubcast --bin flood --bin testbed";
+/// The calls of cargo that build `profile` and run a command line.
+fn expected_calls(profile: &str, line: &str) -> Vec<String> {
+    let options = format!("--quiet --target-dir target --profile {profile}");
+    let lines = "-Cdebuginfo=line-tables-only -Csplit-debuginfo=unpacked -Cstrip=none \
+                 -Cforce-unwind-tables";
+    let mut calls = vec![
+        format!("build {options} --bin hubcast --bin flood --bin testbed"),
+        format!("rustc {options} --bin star-stepper -- {lines}"),
+        format!("rustc {options} --bin star -- {lines} -Copt-level=2"),
+        format!("run {options} --bin testbed -- {line}"),
+    ];
+
+    // Only real processes need the optimised star.
+    if line.contains("--virtual") || line == "play --bin flood" {
+        calls.remove(2);
+    }
+    calls
+}
 
 /// Creates a `PATH` directory with every tool the script needs except cargo.
 fn make_tools_dir(name: &str) -> PathBuf {
@@ -60,10 +77,10 @@ fn run_without_cargo(name: &str, args: &[&str]) -> String {
 /// What the stub prints for `./run.sh trace`, wherever it is called from.
 fn calls_for_trace() -> String {
     let root = root().display().to_string();
-    format!(
-        "{root}: cargo build --quiet --target-dir target --profile stub {PROGRAMS}\n\
-         {root}: cargo run --quiet --target-dir target --profile stub --bin testbed -- trace\n"
-    )
+    let calls = expected_calls("stub", "trace").into_iter();
+    calls
+        .map(|call| format!("{root}: cargo {call}\n"))
+        .collect()
 }
 
 #[test]
@@ -136,7 +153,7 @@ fn listing_commands_and_usage_errors_need_no_build() {
     error(&["lesson", "links"]).assert_contains("unexpected argument 'links'");
 }
 
-/// A copy of the script, with stand-ins for the sources and nothing built but the star.
+/// A copy of the script, with stand-ins for the sources and nothing built.
 struct Tree {
     name: &'static str,
     dir: PathBuf,
@@ -146,16 +163,6 @@ impl Tree {
     fn new(name: &'static str) -> Tree {
         let dir = empty_dir(name);
         let tree = Tree { name, dir };
-        for file in [
-            "star.rs",
-            "time.rs",
-            "json/mod.rs",
-            "message/mod.rs",
-            "stdio/mod.rs",
-            "testbed/nodes/lesson/stepper.rs",
-        ] {
-            tree.touch(&format!("src/{file}"), 0);
-        }
         for file in [
             "Cargo.toml",
             "tests/commands.sh",
@@ -167,8 +174,6 @@ impl Tree {
             std::fs::copy(root().join(file), tree.dir.join(file)).unwrap();
             tree.touch(file, 0);
         }
-        tree.touch("target/release/star", 1);
-        tree.touch("target/stepper", 1);
         write_program(&tree.dir.join("run.sh"), include_str!("../run.sh"));
         tree
     }
@@ -182,7 +187,7 @@ impl Tree {
         file.unwrap().set_modified(time).unwrap();
     }
 
-    /// The calls of cargo and rustc for a command line.
+    /// The calls of cargo for a command line.
     fn calls(&self, line: &str) -> Vec<String> {
         let args: Vec<&str> = line.split(' ').collect();
         let mut command = command(self.name, &self.dir.join("run.sh"), &args);
@@ -195,11 +200,8 @@ impl Tree {
 
     /// Checks that each command line builds `profile`, runs it, and does nothing else.
     fn check(&self, profile: &str, lines: &[&str]) {
-        let options = format!("--quiet --target-dir target --profile {profile}");
         for line in lines {
-            let build = format!("build {options} {PROGRAMS}");
-            let run = format!("run {options} --bin testbed -- {line}");
-            assert_eq!(self.calls(line), [build, run]);
+            assert_eq!(self.calls(line), expected_calls(profile, line));
         }
     }
 }
@@ -213,6 +215,7 @@ fn one_unoptimised_build_serves_the_first_steps() {
             "partition",
             "crash",
             "crash --virtual",
+            "crash --bin star",
             "efficient --virtual --bin target/release/flood",
             "efficient --virtual --bin star",
             "efficient --rate=100 --node-count 25 --seed 1000",
@@ -239,6 +242,7 @@ fn heavy_work_gets_an_optimised_build() {
             "efficient --maelstrom",
             "efficient --bin=./target/release/hubcast",
             "efficient --bin target/release/flood",
+            "efficient --bin target/release/star",
         ],
     );
     tree.check("dev", &["torture"]);
@@ -269,9 +273,9 @@ fn an_optimised_build_is_preferred_while_it_is_up_to_date() {
     tree.touch("target/debug/testbed", 1);
     tree.check("dev", &["efficient"]);
     tree.touch("target/release/testbed", 1);
-    tree.touch("src/json/.DS_Store", 100_000);
+    tree.touch("src/hubcast/json/.DS_Store", 100_000);
     tree.check("release", &["efficient --virtual"]);
-    tree.touch("src/json/mod.rs", 100_000);
+    tree.touch("src/hubcast/json/mod.rs", 100_000);
     tree.check("first", &["efficient --virtual"]);
 }
 
@@ -279,102 +283,33 @@ fn an_optimised_build_is_preferred_while_it_is_up_to_date() {
 const STAR: &str = "rustc --edition 2024 -O src/star.rs";
 
 #[test]
-fn the_star_is_compiled_alone_and_only_when_it_has_changed() {
-    let tree = Tree::new("star");
-    let rustc = format!("{STAR} --out-dir target/release");
-    tree.check("first", &["efficient --bin star", "efficient"]);
-
-    tree.touch("src/stdio/mod.rs", 2);
-    tree.check("first", &["efficient --virtual", "crash"]);
-    tree.check("release", &["challenges --virtual --bin star"]);
-    for line in [
-        "efficient",
-        "partition --seed 2",
-        "crash --bin star",
-        "efficient --bin target/release/star",
-    ] {
-        let calls = tree.calls(line);
-        calls[0].assert_contains("--profile first");
-        assert_eq!(calls[1], rustc, "for {line:?}");
-    }
-}
-
-#[test]
-fn an_edit_of_only_the_star_needs_no_new_testbed() {
+fn an_edit_of_the_star_keeps_the_optimised_testbed() {
     let tree = Tree::new("edited-star");
-    tree.touch("target/release/testbed", 0);
-    let testbed = tree.dir.join("target/release/testbed");
-    write_program(&testbed, "#!/bin/sh\necho \"testbed $*\"\n");
-    let future = 100_000;
-    tree.touch("src/star.rs", future);
-    tree.touch("src/star.rs~", future);
-
-    for (line, source) in [
-        ("trace --bin star", "stepper.rs"),
-        ("play --bin star", "stepper.rs"),
-        ("efficient --virtual --bin star", "stepper.rs"),
-        ("efficient --bin star", "src/star.rs"),
-    ] {
-        let calls = tree.calls(line);
-        calls[0].assert_contains_all(&["rustc ", source]);
-        assert_eq!(calls[1..], [format!("testbed {line}")]);
+    tree.touch("target/release/testbed", 1);
+    for file in ["src/star.rs", "src/star.rs~", "src/star/json.rs"] {
+        tree.touch(file, 100_000);
     }
-
-    // These use the testbed's own copy of the star, or of one of its modules.
-    tree.check("first", &["efficient --virtual"]);
-    tree.check("release", &["challenges --virtual --bin star"]);
-    tree.touch("src/time.rs", future);
-    tree.calls("trace --bin star")[0].assert_starts_with("build ");
+    tree.check("release", &["efficient", "partition --virtual --bin star"]);
 }
 
 #[test]
-#[ignore = "compiles the star four times: ./run.sh test-long"]
-fn an_edited_star_is_traced_up_to_the_line_where_it_panics() {
-    let tree = Tree::new("stepper");
-    let copy = "cp -R \"$0/src\" . && rm target/stepper && mkdir target/first";
-    let mut copy = processes::shell(copy, env!("CARGO_MANIFEST_DIR"));
-    run_command(0, copy.current_dir(&tree.dir));
-    let testbed = quote(Path::new(env!("CARGO_BIN_EXE_testbed")));
-    let forward = format!("#!/bin/sh\nexec {testbed} \"$@\"\n");
-    write_program(&tree.dir.join("target/first/testbed"), &forward);
-
-    let source = include_str!("../src/star.rs");
-    let trace = |status, old: &str, new: &str| {
-        std::fs::write(tree.dir.join("src/star.rs"), source.replace(old, new)).unwrap();
-        let mut command = Command::new("./run.sh");
-        command.args(["trace", "--bin", "star"]);
-        let command = command.env_remove("RUN_SH_PROFILE").current_dir(&tree.dir);
-        run_command(status, command)
+fn the_testbed_does_not_contain_the_star() {
+    let error = "a delta from a node that is not a neighbour";
+    let has_star = |program| {
+        let bytes = std::fs::read(program).unwrap();
+        String::from_utf8_lossy(&bytes).contains(error)
     };
-
-    let built_in = run_command(0, processes::testbed(&tree.dir, "trace --bin star")).stdout;
-    assert_eq!(trace(0, "", "").stdout, built_in);
-    let edited = trace(0, "from_millis(190)", "from_millis(150)").stdout;
-    edited.assert_contains("flushes the batch after 150 ms");
-
-    // This panic is raised inside std.
-    let drain = "drain(..ack - link.acked)";
-    let line = 1 + source.lines().position(|it| it.contains(drain)).unwrap();
-    let failed = trace(1, drain, "drain(..ack + 9)");
-    failed.stdout.assert_contains("flushes the batch");
-    failed.stdout.assert_lacks("silence");
-    let place = format!("n1 died; it panicked at src/star.rs:{line}:");
-    failed
-        .stderr
-        .assert_contains_all(&[place.as_str(), "out of range"]);
-
-    let exited = trace(1, &format!("link.unacked.{drain}"), "std::process::exit(3)");
-    exited.stderr.assert_contains("ended with exit status: 3");
+    assert!(has_star(env!("CARGO_BIN_EXE_star")));
+    assert!(!has_star(env!("CARGO_BIN_EXE_testbed")));
 }
 
 #[test]
-fn the_star_needs_only_its_four_modules() {
+fn the_star_needs_only_its_three_modules() {
     assert!(include_str!("../README.md").contains(STAR));
     let dir = empty_dir("star-alone");
     let unoptimised = STAR.replace(" -O ", " ");
     let script = format!(
-        "mkdir src && for part in star.rs time.rs json message stdio; do \
-         cp -R \"$0/src/$part\" src; done && {unoptimised} -D warnings"
+        "mkdir src && cp -R \"$0/src/star.rs\" \"$0/src/star\" src && {unoptimised} -D warnings"
     );
     let mut build = processes::shell(&script, env!("CARGO_MANIFEST_DIR"));
     run_command(0, build.current_dir(&dir));

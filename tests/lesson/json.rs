@@ -1,12 +1,21 @@
-//! Tests the JSON parser and writer that the lesson's Rust programs share.
+//! Tests the JSON parser and writer that the star and the lesson's Rust programs share.
 
 #[path = "../../src/lesson/programs/json.rs"]
 pub mod lesson_json;
 
-use lesson_json::{Json, MAX_DEPTH, array, number, object, parse, string};
+use lesson_json::{Json, MAX_DEPTH, MAX_VALUES, array, number, object, parse, string};
 
 fn rewrite(text: &str) -> String {
     parse(text).expect(text).to_string()
+}
+
+#[test]
+fn the_lessons_file_is_the_stars_plus_helpers() {
+    let of_lesson = include_str!("../../src/lesson/programs/json.rs");
+    assert!(
+        of_lesson.starts_with(include_str!("../../src/star/json.rs")),
+        "src/lesson/programs/json.rs should begin with all of src/star/json.rs"
+    );
 }
 
 #[test]
@@ -14,7 +23,7 @@ fn compact_json_survives_a_round_trip() {
     let texts = r#"
         null true false 0 -0 11 -1.50 1e5 1E+5 2.5e-3 0e0 1e999 9007199254740993
         -123456789012345678901234567890.000000000000000000001
-        "" "a,b}" "é🐈" "\"\\" "\u0000\u001f" [] {} [[],{}] [1,"2",[null]]
+        "" "a,b}" "é🐈" "\"\\" "\u0000\u001f" "\n\r\t" [] {} [[],{}] [1,"2",[null]]
         {"":0,"a\"":{"type":[true]}}"#;
     for text in texts.split_whitespace() {
         assert_eq!(rewrite(text), text);
@@ -33,7 +42,6 @@ fn escapes_stand_for_their_characters() {
         (r#""\"\\\/\b\f\n\r\t""#, "\"\\/\x08\x0c\n\r\t"),
         (r#""\u00e9\u00E9\uffff""#, "éé\u{ffff}"),
         (r#""\ud83d\udc08\uDBFF\uDFFF""#, "🐈\u{10ffff}"),
-        (r#""\ud83dx\udc08\ud83d🐈""#, "\u{fffd}x\u{fffd}\u{fffd}🐈"),
     ] {
         assert_eq!(parse(text), Ok(string(expected)));
         assert_eq!(parse(&rewrite(text)), Ok(string(expected)));
@@ -51,6 +59,24 @@ fn invalid_json_is_rejected() {
         assert!(parse(text).is_err(), "{text:?} should be rejected");
     }
     assert_eq!(parse("[1,]"), Err("expected a value at byte 3".into()));
+}
+
+#[test]
+fn half_a_surrogate_pair_is_rejected() {
+    for text in [r#""\ud83d""#, r#""\udc08""#, r#""\ud83dx\udc08""#] {
+        let error = format!("half a surrogate pair at byte {}", text.len());
+        assert_eq!(parse(text), Err(error));
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn values_are_accepted_up_to_the_limit() {
+    // The array is a value too.
+    let list = |values: usize| format!("[{}0]", "0,".repeat(values - 2));
+    assert!(parse(&list(MAX_VALUES)).is_ok());
+    let error = parse(&list(MAX_VALUES + 1)).err().unwrap();
+    assert!(error.starts_with("too many values"), "got: {error}");
 }
 
 #[test]

@@ -143,7 +143,7 @@ pub fn echo_node() -> String {
 
 /// Sets up a command as if a user had typed `NAME ARGS` in `dir`, with no stdin and `MAELSTROM`
 /// unset. An absolute path in `args` needs [`quote`].
-fn as_typed(mut command: Command, name: &str, dir: &Path, args: &str) -> Command {
+pub fn as_typed(mut command: Command, name: &str, dir: &Path, args: &str) -> Command {
     command.arg0(name).args(split_words(args));
     command.current_dir(dir).env_remove("MAELSTROM");
     command.stdin(Stdio::null());

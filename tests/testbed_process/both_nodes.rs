@@ -43,9 +43,9 @@ fn the_star_gets_the_same_partitions_and_its_own_directory() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_that_crashes_fails_the_command() {
-    let mut command = testbed(&empty_dir("both-crash"), "partition");
-    command.env("RUN_SH_STAR", write_bin("both-crash", "exit 3"));
-    let stdout = run_command(1, command).stdout;
+    let dir = empty_dir("both-crash");
+    write_script(&dir.join("star"), "exit 3");
+    let stdout = run_command(1, testbed_beside(&dir, "partition")).stdout;
     stdout.assert_contains_all(&[", star failed\n", "\nstar: n"]);
     stdout.assert_lacks("PASS");
 }
@@ -53,11 +53,16 @@ fn a_star_that_crashes_fails_the_command() {
 #[test]
 fn a_missing_star_is_reported_before_anything_runs() {
     let dir = empty_dir("both-missing");
-    let mut command = testbed(&dir, "efficient");
-    command.env("RUN_SH_STAR", "/nowhere/star");
-    let stderr = run_command(2, command).stderr;
-    stderr.assert_contains("no node program at /nowhere/star");
+    let stderr = run_command(2, testbed_beside(&dir, "efficient")).stderr;
+    stderr.assert_contains_all(&["no node program at ", "/star: "]);
     assert!(!dir.join("target").exists());
+}
+
+#[test]
+fn a_missing_stepper_is_no_verdict_on_the_star() {
+    let command = testbed_beside(&empty_dir("no-stepper"), "trace --bin star");
+    let stderr = run_command(2, command).stderr;
+    stderr.assert_contains_all(&["cannot simulate the star: ", "/star-stepper: "]);
 }
 
 #[test]
@@ -65,10 +70,9 @@ fn an_interruption_stops_the_stars_nodes_too() {
     let dir = empty_dir("both-interrupted");
     let pids = dir.join("pids");
     let star = format!("echo $$ >>{}; exec sleep 600", quote(&pids));
-    let mut command = testbed(&dir, "efficient");
-    command.env("RUN_SH_STAR", write_bin("both-interrupted", &star));
+    write_script(&dir.join("star"), &star);
 
-    let child = spawn_with_pipes(command);
+    let child = spawn_with_pipes(testbed_beside(&dir, "efficient"));
     wait_until(|| fs::read_to_string(&pids).is_ok_and(|text| text.lines().count() == 25));
     send_signal("-INT", child.id());
 

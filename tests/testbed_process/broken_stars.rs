@@ -1,5 +1,5 @@
-//! Every way to break the star's retransmit-until-ack, as an edit of `src/star.rs`, has a command
-//! that shows it.
+//! Edits of `src/star.rs`. Every way to break retransmit-until-ack has a command that shows it, and
+//! an edit that panics or never rests gets an answer.
 
 use crate::test_size::full_or_reduced;
 use crate::*;
@@ -10,9 +10,12 @@ const TIMER: &str = "link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER
 /// The README's experiment.
 const NO_TIMER: &str = "link.send_at = None;";
 
-/// Copies the source, replaces `right` with `wrong` in the star, and compiles `main`. Returns the
-/// directory, in which the program is called `node`.
-fn compile_edit(name: &str, (right, wrong): (&str, &str), main: &str) -> PathBuf {
+const STEPPER: &str = "-o star-stepper src/testbed/nodes/lesson/stepper.rs";
+const PROCESS: &str = "-o star src/star.rs";
+
+/// Copies the source, replaces `right` with `wrong` in the star, and compiles a `program`: the
+/// [`STEPPER`] or the [`PROCESS`]. Returns the directory.
+fn compile_edit(name: &str, (right, wrong): (&str, &str), program: &str) -> PathBuf {
     let dir = empty_dir(&format!("broken-star-{name}"));
     let mut copy = Command::new("cp");
     run_command(0, copy.arg("-R").arg(root().join("src")).arg(&dir));
@@ -23,23 +26,18 @@ fn compile_edit(name: &str, (right, wrong): (&str, &str), main: &str) -> PathBuf
     fs::write(path, source.replace(right, wrong)).unwrap();
 
     let mut rustc = Command::new("rustc");
-    rustc.args(["--edition", "2024", "-O", "-o", "node", main]);
-    run_command(0, rustc.current_dir(&dir));
+    rustc.args(["--edition", "2024", "-Cdebuginfo=line-tables-only"]);
+    run_command(0, rustc.args(program.split(' ')).current_dir(&dir));
     dir
 }
 
 /// Runs `partition` with an edited star on each seed. Checks the exit status and the screen.
 fn check_partition(name: &str, edit: (&str, &str), status: i32, expected: &str) {
-    let dir = compile_edit(name, edit, "src/testbed/nodes/lesson/stepper.rs");
+    let dir = compile_edit(name, edit, STEPPER);
     for seed in full_or_reduced(1..=20, 1..=2) {
-        let mut command = testbed(
-            &dir,
-            &format!("partition --virtual --bin star --seed {seed}"),
-        );
-        command.env("RUN_SH_STEPPER", dir.join("node"));
-        run_command(status, command)
-            .stdout
-            .assert_contains(expected);
+        let args = format!("partition --virtual --bin star --seed {seed}");
+        let stdout = run_command(status, testbed_beside(&dir, &args)).stdout;
+        stdout.assert_contains(expected);
     }
 }
 
@@ -49,8 +47,8 @@ fn assert_partition_fails(name: &str, edit: (&str, &str)) {
 
 /// These bugs lose a value only if the other direction is idle. Otherwise its acks carry it.
 fn assert_torture_fails(name: &str, edit: (&str, &str)) {
-    let dir = compile_edit(name, edit, "src/star.rs");
-    let stdout = run_command(1, testbed(&dir, "torture -w broadcast --bin ./node")).stdout;
+    let dir = compile_edit(name, edit, PROCESS);
+    let stdout = run_command(1, testbed(&dir, "torture -w broadcast --bin ./star")).stdout;
     stdout.assert_contains_all(&["\nFAIL: in '", " missing "]);
 }
 
@@ -110,7 +108,7 @@ fn torture_fails_a_star_in_which_only_leaves_retransmit() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_that_never_acks_passes_with_a_warning() {
-    let edit = (r#""ack", link.received as i64"#, r#""ack", 0"#);
+    let edit = (r#""ack", &link.received"#, r#""ack", &0"#);
     check_partition("no-ack", edit, 0, "was still retransmitting to");
 }
 
@@ -127,5 +125,62 @@ fn both_correct_nodes_pass_without_a_warning() {
         // Both nodes have recovered from losing their hub.
         let row = stdout.lines().find(|it| it.starts_with("the last one"));
         assert_eq!(row.unwrap().matches(" ms").count(), 2, "in:\n{stdout}");
+    }
+}
+
+/// An edit whose panic is raised inside std, and the place that a screen must name.
+fn find_panic() -> ((&'static str, &'static str), String) {
+    let drain = "drain(..ack - link.acked)";
+    let mut lines = include_str!("../../src/star.rs").lines();
+    let line = 1 + lines.position(|it| it.contains(drain)).unwrap();
+    ((drain, "drain(..ack + 9)"), format!("star.rs:{line}"))
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_panic_names_its_line_in_virtual_time() {
+    let (edit, place) = find_panic();
+    let dir = compile_edit("panic", edit, STEPPER);
+
+    let traced = run_command(1, testbed_beside(&dir, "trace --bin star"));
+    traced.stdout.assert_contains("flushes the batch");
+    traced.stdout.assert_lacks("silence");
+    traced.stderr.assert_contains_all(&[&place, "out of range"]);
+
+    for args in [
+        "efficient --virtual --verbose",
+        "challenges 3b --virtual --bin star",
+    ] {
+        let printed = run_command(1, testbed_beside(&dir, args)).printed();
+        printed.assert_contains_all(&["FAIL", &place]);
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_panic_names_its_line_in_a_real_process() {
+    let (edit, place) = find_panic();
+    let dir = compile_edit("real-panic", edit, PROCESS);
+    let mut command = testbed_beside(&dir, "efficient --bin star --node-count 3");
+    let printed = run_command(1, command.env_remove("RUST_BACKTRACE")).printed();
+    printed.assert_contains(&place);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
+    let (timeout, due) = ("from_millis(1400)", "has a deadline that is always due");
+    let rest = "link.ack_at = None;";
+    for (edit, reason) in [
+        ((timeout, "from_millis(0)"), due),
+        ((timeout, "from_nanos(1)"), due),
+        ((rest, ""), due),
+        (("end += 1;", "bytes = 0;"), "looks like an endless loop"),
+        ((rest, "std::process::exit(3);"), "exit status: 3"),
+    ] {
+        let dir = compile_edit("restless", edit, STEPPER);
+        let printed = run_command(1, testbed_beside(&dir, "trace --bin star")).printed();
+        printed.unwrapped().assert_contains(reason);
+        assert!(printed.lines().count() < 50, "too long:\n{printed}");
     }
 }

@@ -72,5 +72,18 @@ fn write_node(name: &str, text: &str) -> String {
     quote(write_bin(name, text))
 }
 
+/// Links the testbed and hubcast into `dir`, where a test can put its own `star` or `star-stepper`
+/// next to them. Returns the command `testbed ARGS` for that copy.
+fn testbed_beside(dir: &Path, args: &str) -> Command {
+    for program in [env!("CARGO_BIN_EXE_testbed"), env!("CARGO_BIN_EXE_hubcast")] {
+        let link = dir.join(Path::new(program).file_name().unwrap());
+        if !link.exists() {
+            fs::hard_link(program, link).unwrap();
+        }
+    }
+    let program = interruptible(dir.join("testbed").to_str().unwrap());
+    as_typed(program, "testbed", dir, args)
+}
+
 /// Options for a short run, with enough quiet time for the last values to spread on a busy machine.
 const SHORT: &str = "--time-limit 1 --latency 1 --quiet 3";

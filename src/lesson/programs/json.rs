@@ -1,13 +1,16 @@
-//! The JSON that the lesson's Rust programs share: a value, a parser and a writer.
+//! JSON: a value, a parser and a writer. The lesson's chapter "Underneath" explains them.
 //!
-//! The parser accepts any valid JSON (RFC 8259) that nests at most `MAX_DEPTH` deep.
+//! The parser accepts any valid JSON (RFC 8259) within the two limits below, unless a string holds
+//! half a surrogate pair.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
-use std::ops::Index;
 
 /// How deep arrays and objects may nest. Each level takes room on the stack.
 pub const MAX_DEPTH: usize = 128;
+
+/// How many values a text may hold: about two million. Each takes far more memory than its text.
+pub const MAX_VALUES: usize = 2 << 20;
 
 /// A JSON value. Printing it with `{}` writes it on one line.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,7 +21,8 @@ pub enum Json {
     Number(String),
     String(String),
     Array(Vec<Json>),
-    Object(BTreeMap<String, Json>),
+    /// The fields, sorted by key. A `BTreeMap` would take over 600 bytes for a single one.
+    Object(Box<[(String, Json)]>),
 }
 
 /// Makes a JSON string.
@@ -26,70 +30,12 @@ pub fn string(text: &str) -> Json {
     Json::String(text.to_owned())
 }
 
-/// Makes a JSON number.
-#[allow(dead_code, reason = "only the last nodes count")]
-pub fn number(count: usize) -> Json {
-    Json::Number(count.to_string())
-}
-
-/// Makes an array from copies of these values.
-pub fn array<'a>(items: impl IntoIterator<Item = &'a Json>) -> Json {
-    Json::Array(items.into_iter().cloned().collect())
-}
-
-/// Makes an object from pairs of a key and a value.
-pub fn object<'a>(fields: impl IntoIterator<Item = (&'a str, Json)>) -> Json {
-    let fields = fields.into_iter().map(|(key, value)| (key.into(), value));
-    Json::Object(fields.collect())
-}
-
-// With `track_caller`, a panic names the line of the call, where the misspelt key usually is.
-impl Json {
-    /// The text of a string. Panics if this is anything else.
-    #[track_caller]
-    pub fn text(&self) -> &str {
-        match self {
-            Json::String(text) => text,
-            other => panic!("expected a string, got {other}"),
-        }
-    }
-
-    /// The items of an array. Panics if this is anything else.
-    #[allow(dead_code, reason = "the first node reads no arrays")]
-    #[track_caller]
-    pub fn items(&self) -> &[Json] {
-        match self {
-            Json::Array(items) => items,
-            other => panic!("expected an array, got {other}"),
-        }
-    }
-
-    /// The value of a whole number from 0 up. Panics if this is anything else.
-    #[allow(dead_code, reason = "only the last nodes count")]
-    #[track_caller]
-    pub fn count(&self) -> usize {
-        match self.to_string().parse() {
-            Ok(count) => count,
-            Err(_) => panic!("expected a count, got {self}"),
-        }
-    }
-}
-
-/// `body["type"]` is that field of an object, or `Null` if there is no such field.
-impl Index<&str> for Json {
-    type Output = Json;
-
-    fn index(&self, key: &str) -> &Json {
-        match self {
-            Json::Object(fields) => fields.get(key).unwrap_or(&Json::Null),
-            _ => &Json::Null,
-        }
-    }
-}
-
 /// Parses a text that holds exactly one value. An error says what is wrong, and where.
 pub fn parse(text: &str) -> Result<Json, String> {
-    let mut parser = Parser { rest: text };
+    let mut parser = Parser {
+        rest: text,
+        values: 0,
+    };
     let result = parser.document();
     let position = text.len() - parser.rest.len();
     result.map_err(|problem| format!("{problem} at byte {position}"))
@@ -98,6 +44,8 @@ pub fn parse(text: &str) -> Result<Json, String> {
 /// Each method takes one thing off the front of `rest`, the text that is still unread.
 struct Parser<'a> {
     rest: &'a str,
+    /// How many values it has met.
+    values: usize,
 }
 
 type Parsed<T> = Result<T, &'static str>;
@@ -114,8 +62,10 @@ impl Parser<'_> {
 
     /// `depth` counts the arrays and objects around this value.
     fn value(&mut self, depth: usize) -> Parsed<Json> {
+        self.values += 1;
         self.skip_spaces();
         match self.rest.chars().next() {
+            _ if self.values > MAX_VALUES => Err("too many values"),
             Some('[' | '{') if depth == MAX_DEPTH => Err("nested too deeply"),
             Some('[') => self.array(depth + 1).map(Json::Array),
             Some('{') => self.object(depth + 1).map(Json::Object),
@@ -141,7 +91,7 @@ impl Parser<'_> {
     }
 
     /// If a key occurs twice, its last value counts.
-    fn object(&mut self, depth: usize) -> Parsed<BTreeMap<String, Json>> {
+    fn object(&mut self, depth: usize) -> Parsed<Box<[(String, Json)]>> {
         self.take("{");
         let mut fields = BTreeMap::new();
         while !self.take_after_spaces("}") {
@@ -154,7 +104,7 @@ impl Parser<'_> {
             }
             fields.insert(key, self.value(depth)?);
         }
-        Ok(fields)
+        Ok(fields.into_iter().collect())
     }
 
     fn string(&mut self) -> Parsed<String> {
@@ -163,11 +113,11 @@ impl Parser<'_> {
         }
 
         // Escapes count in UTF-16, where a character may take two units. Half of such a pair is
-        // no character, and becomes U+FFFD.
+        // no character, and replacing it would change the sender's data.
         let mut units = Vec::new();
         loop {
             match self.character()? {
-                '"' => return Ok(String::from_utf16_lossy(&units)),
+                '"' => return String::from_utf16(&units).or(Err("half a surrogate pair")),
                 '\\' => units.push(self.escape()?),
                 '\0'..' ' => return Err("a control character needs an escape"),
                 other => units.extend_from_slice(other.encode_utf16(&mut [0; 2])),
@@ -280,9 +230,78 @@ fn write_string(out: &mut Formatter<'_>, text: &str) -> fmt::Result {
     for character in text.chars() {
         match character {
             '"' | '\\' => write!(out, "\\{character}")?,
+            '\n' => write!(out, "\\n")?,
+            '\r' => write!(out, "\\r")?,
+            '\t' => write!(out, "\\t")?,
             '\0'..' ' => write!(out, "\\u{:04x}", character as u32)?,
             _ => write!(out, "{character}")?,
         }
     }
     write!(out, "\"")
+}
+
+// Everything above is also the star's `json.rs`. The helpers below are only for the lesson.
+
+/// Makes a JSON number.
+#[allow(dead_code, reason = "only the last nodes count")]
+pub fn number(count: usize) -> Json {
+    Json::Number(count.to_string())
+}
+
+/// Makes an array from copies of these values.
+pub fn array<'a>(items: impl IntoIterator<Item = &'a Json>) -> Json {
+    Json::Array(items.into_iter().cloned().collect())
+}
+
+/// Makes an object from pairs of a key and a value.
+pub fn object<'a>(fields: impl IntoIterator<Item = (&'a str, Json)>) -> Json {
+    let fields = fields.into_iter().map(|(key, value)| (key.into(), value));
+    Json::Object(BTreeMap::from_iter(fields).into_iter().collect())
+}
+
+// With `track_caller`, a panic names the line of the call, where the misspelt key usually is.
+impl Json {
+    /// The text of a string. Panics if this is anything else.
+    #[track_caller]
+    pub fn text(&self) -> &str {
+        match self {
+            Json::String(text) => text,
+            other => panic!("expected a string, got {other}"),
+        }
+    }
+
+    /// The items of an array. Panics if this is anything else.
+    #[allow(dead_code, reason = "the first node reads no arrays")]
+    #[track_caller]
+    pub fn items(&self) -> &[Json] {
+        match self {
+            Json::Array(items) => items,
+            other => panic!("expected an array, got {other}"),
+        }
+    }
+
+    /// The value of a whole number from 0 up. Panics if this is anything else.
+    #[allow(dead_code, reason = "only the last nodes count")]
+    #[track_caller]
+    pub fn count(&self) -> usize {
+        match self.to_string().parse() {
+            Ok(count) => count,
+            Err(_) => panic!("expected a count, got {self}"),
+        }
+    }
+}
+
+/// `body["type"]` is that field of an object, or `Null` if there is no such field.
+impl std::ops::Index<&str> for Json {
+    type Output = Json;
+
+    fn index(&self, key: &str) -> &Json {
+        match self {
+            Json::Object(fields) => {
+                let field = fields.iter().find(|(name, _)| name == key);
+                field.map_or(&Json::Null, |(_, value)| value)
+            }
+            _ => &Json::Null,
+        }
+    }
 }

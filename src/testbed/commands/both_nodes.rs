@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use super::child::{Assignment, Child, Summary, notes_width};
-use super::{check_for_signal, job, maelstrom, open_run_dir, print};
+use super::{check_for_signal, job, maelstrom, open_run_dir, own_program, print};
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
 use crate::report::settings;
@@ -72,7 +72,10 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
     }
 
     let is_success = hubcast.exits_successfully() && star.exits_successfully;
-    job::print_comparison(&hubcast, &dir.path)?;
+    // The comparison runs the star again, and would end with its failure instead of the report.
+    if star.exits_successfully {
+        job::print_comparison(&hubcast, &dir.path)?;
+    }
     let text = report(&hubcast, star, [&dir.path, &star_dir.path], layout);
     print(&job::shorten_paths(&text, &dir.path));
     Ok(is_success)
@@ -90,7 +93,7 @@ fn options_for_star(options: &Options) -> Result<Options, Failure> {
     options.nodes.bin = Some(if options.virtual_time {
         Program::built_in_star()
     } else {
-        Program::star_at(job::locate_star()?)
+        Program::star_at(own_program()?.with_file_name("star"))
     });
     Ok(options)
 }

@@ -14,7 +14,6 @@ use super::{check_for_signal, print, print_abort, print_error, programs_on_path}
 use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use crate::explain::ExplainedRun;
 use crate::nodes::processes::{Processes, build_hint};
-use crate::nodes::program::Kind;
 use crate::nodes::{file_limit, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
@@ -555,17 +554,11 @@ pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
 
     let bin = options.nodes.bin.as_ref();
     match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
-        Some(bin) if bin.kind == Kind::Star => find_program(Some(&locate_star()?)),
-        Some(_) => find_program(Some(&own_program()?.with_file_name("flood"))),
+        Some(bin) => {
+            let name = bin.file_name().unwrap_or_default();
+            find_program(Some(&own_program()?.with_file_name(name)))
+        }
         None => find_program(options.nodes.bin.as_deref()),
-    }
-}
-
-/// Where our own star should be: where `run.sh` has put it, or else next to hubcast.
-pub fn locate_star() -> Result<PathBuf, Failure> {
-    match caller::star_path() {
-        Some(path) => Ok(path),
-        None => Ok(own_program()?.with_file_name("star")),
     }
 }
 

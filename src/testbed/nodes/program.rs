@@ -7,10 +7,16 @@ use std::fs;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
+use super::lesson::read_star_source;
 use crate::support::args::caller;
 
 const FLOOD_SOURCE: &str = include_str!("../../flood.rs");
-const STAR_SOURCE: &str = include_str!("../../star.rs");
+const STAR_FILES: [&str; 4] = [
+    "star.rs",
+    "star/json.rs",
+    "star/message.rs",
+    "star/stdio.rs",
+];
 
 /// Which node implementation a program is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,13 +53,13 @@ impl Program {
         } else {
             caller::find_path(typed)
         };
-        let is_ours = |source| match path.symlink_metadata() {
-            Ok(_) => is_our_binary(&path, source),
-            Err(_) => !in_other_project && is_our_name(&path, source),
+        let is_ours = |kind| match path.symlink_metadata() {
+            Ok(_) => is_our_binary(&path, kind),
+            Err(_) => !in_other_project && is_our_name(&path, kind),
         };
         let kind = match path.file_name().and_then(|name| name.to_str()) {
-            Some("flood") if is_ours(FLOOD_SOURCE) => Kind::Flood,
-            Some("star") if is_ours(STAR_SOURCE) => Kind::Star,
+            Some("flood") if is_ours(Kind::Flood) => Kind::Flood,
+            Some("star") if is_ours(Kind::Star) => Kind::Star,
             Some("hubcast") if !path.exists() || contains(&path, b"--within-ms") => Kind::Hubcast,
             _ => Kind::External,
         };
@@ -85,18 +91,15 @@ impl Program {
     /// A note for the user if this is a built-in node, and the current directory has a different
     /// source file of that name. Their edits have no effect on the built-in one.
     pub fn describe_other_source(&self) -> Option<String> {
-        let (name, source) = match self.kind {
-            Kind::Flood => ("flood", FLOOD_SOURCE),
-            Kind::Star => ("star", STAR_SOURCE),
-            Kind::Hubcast | Kind::External => return None,
-        };
-        let differs = |file: &String| fs::read(file).is_ok_and(|text| text != source.as_bytes());
-        let files = [format!("src/{name}.rs"), format!("{name}.rs")];
-        let file = files.into_iter().find(differs)?;
+        let name = self.file_name()?.display();
+        let (dir, file) = ["src/", ""]
+            .into_iter()
+            .find_map(|dir| Some((dir, find_edited_file(self.kind, Path::new(dir))?)))?;
 
         Some(format!(
-            "this runs hubcast's own copy of {name}, which differs from your {file}. For yours, \
-             run `rustc --edition 2024 -O {file} --out-dir target` and pass --bin target/{name}"
+            "this runs hubcast's own copy of {name}, which differs from your {dir}{file}. For \
+             yours, run `rustc --edition 2024 -O {dir}{name}.rs --out-dir target` and pass --bin \
+             target/{name}"
         ))
     }
 }
@@ -110,33 +113,43 @@ impl Deref for Program {
 }
 
 /// Whether a nonexistent path is one of the documented names for a lesson node.
-fn is_our_name(path: &Path, source: &str) -> bool {
+fn is_our_name(path: &Path, kind: Kind) -> bool {
     let directory = path.parent().and_then(Path::to_str);
-    matches!(directory, Some("" | "target/release")) || is_built_from(path, source)
+    matches!(directory, Some("" | "target/release")) || is_built_from(path, kind)
 }
 
 /// Whether an existing file is the same lesson node as the testbed's built-in copy.
-fn is_our_binary(path: &Path, source: &str) -> bool {
+fn is_our_binary(path: &Path, kind: Kind) -> bool {
     let is_installed_copy = || {
         let testbed = std::env::current_exe().ok()?.canonicalize().ok()?;
         let installed = fs::read(testbed.with_file_name(path.file_name()?)).ok()?;
         Some(fs::read(path).ok()? == installed)
     };
     contains(path, &hubcast::SIGNATURE)
-        && (is_built_from(path, source) || is_installed_copy() == Some(true))
+        && (is_built_from(path, kind) || is_installed_copy() == Some(true))
 }
 
-/// Whether `path` is `PROJECT/target/PROFILE/NAME` and `PROJECT/src/NAME.rs` matches `source`.
-fn is_built_from(path: &Path, source: &str) -> bool {
-    let read_source = || {
-        let target = path
-            .ancestors()
-            .nth(2)
-            .filter(|up| up.ends_with("target"))?;
-        let file = target.with_file_name("src").join(path.file_name()?);
-        fs::read_to_string(file.with_extension("rs")).ok()
+/// Whether `path` is `PROJECT/target/PROFILE/NAME`, and `PROJECT/src` has the node's source.
+fn is_built_from(path: &Path, kind: Kind) -> bool {
+    let target = path.ancestors().nth(2).filter(|up| up.ends_with("target"));
+    let (Some(target), Some(name)) = (target, path.file_name()) else {
+        return false;
     };
-    read_source().is_some_and(|text| text == source)
+
+    let sources = target.with_file_name("src");
+    sources.join(name).with_extension("rs").exists() && find_edited_file(kind, &sources).is_none()
+}
+
+/// The first of a built-in node's source files that `dir` has in another version.
+fn find_edited_file(kind: Kind, dir: &Path) -> Option<&'static str> {
+    let read = |file: &str| fs::read(dir.join(file)).ok();
+    match kind {
+        Kind::Flood => (read("flood.rs")? != FLOOD_SOURCE.as_bytes()).then_some("flood.rs"),
+        Kind::Star => STAR_FILES.into_iter().find(|file| {
+            read(file).is_some_and(|text| read_star_source(file).is_some_and(|own| own != text))
+        }),
+        Kind::Hubcast | Kind::External => None,
+    }
 }
 
 /// Whether `path` is a regular file that contains `bytes`.

@@ -41,6 +41,8 @@ pub struct SansIoHost {
     output: VecDeque<(usize, Vec<u8>)>,
     /// Input queued for each paused node, as in a pipe.
     paused: BTreeMap<usize, Vec<Vec<u8>>>,
+    /// How many timeouts each node has had in the current millisecond.
+    timeouts: BTreeMap<usize, usize>,
 }
 
 impl SansIoHost {
@@ -51,6 +53,7 @@ impl SansIoHost {
             start: Box::new(start),
             output: VecDeque::new(),
             paused: BTreeMap::new(),
+            timeouts: BTreeMap::new(),
         }
     }
 
@@ -73,6 +76,29 @@ impl SansIoHost {
         } else {
             Ok(())
         }
+    }
+
+    /// Moves the clock forward to `time`, unless it is already past it.
+    fn advance_to(&mut self, time: Instant) {
+        if time.as_micros() / 1000 > self.now.as_micros() / 1000 {
+            self.timeouts.clear();
+        }
+        self.now = self.now.max(time);
+    }
+
+    /// Runs the turn of a node whose deadline has come.
+    fn handle_timeout(&mut self, node: usize) -> Result<(), Failure> {
+        *self.timeouts.entry(node).or_default() += 1;
+        if self.is_spinning(node) {
+            return Err(Failure::of(node, "has a deadline that is always due"));
+        }
+        self.run_turn(node, &[])
+    }
+
+    /// Whether a node has had more timeouts in this millisecond than two timers for each node can
+    /// explain. It would hold the clock still, and the run would never end.
+    fn is_spinning(&self, node: usize) -> bool {
+        self.timeouts.get(&node) > Some(&(2 * self.nodes.len()))
     }
 
     /// The earliest deadline among running nodes, and its node.
@@ -103,11 +129,11 @@ impl Host for SansIoHost {
         while self.output.is_empty() {
             match self.next_deadline() {
                 Some((deadline, node)) if deadline <= until => {
-                    self.now = self.now.max(deadline);
-                    self.run_turn(node, &[])?;
+                    self.advance_to(deadline);
+                    self.handle_timeout(node)?;
                 }
                 _ => {
-                    self.now = self.now.max(until);
+                    self.advance_to(until);
                     break;
                 }
             }
@@ -139,6 +165,14 @@ impl Host for SansIoHost {
     }
 
     fn exit_report(&mut self, node: usize, _overdue: Option<super::Overdue>) -> String {
+        if self.is_spinning(node) {
+            return format!(
+                "it was stopped after {} timeouts within a millisecond. `end_turn` must clear each \
+                 deadline that it meets, or move it into the future",
+                self.timeouts[&node] - 1
+            );
+        }
+
         let report = self.nodes[node].as_ref().and_then(|it| it.exit_report());
         report.unwrap_or("the node runs in memory and has no log".into())
     }

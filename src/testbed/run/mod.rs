@@ -27,6 +27,7 @@ use std::path::Path;
 
 use crate::nodes::Host;
 use crate::nodes::lesson;
+use crate::nodes::program::Kind;
 use crate::nodes::simulation::Simulation;
 use crate::recording::writer::{MAX_FILE, Recording};
 use crate::support::failure::Failure;
@@ -75,19 +76,24 @@ pub fn run_live(
 ///
 /// # Errors
 ///
-/// [`Failure`] if hubcast rejects the node options or a log cannot be created, and as for
-/// [`Engine::run`].
+/// [`Failure`] if hubcast rejects the node options, a log cannot be created or the star cannot be
+/// simulated, and as for [`Engine::run`].
 pub fn run_virtual(
     options: &Options,
     recording: Recording,
     dir: Option<&Path>,
     progress: ProgressLine,
 ) -> Result<(RunResult, Recording), Failure> {
-    if let Some(program) = &options.nodes.bin
-        && let Some(mut nodes) = lesson::create_cluster(program.kind, options.nodes.count)
-    {
+    let count = options.nodes.count;
+    let lesson_nodes = match options.nodes.bin.as_ref().map(|program| program.kind) {
+        Some(Kind::Flood) => Some(lesson::start_floods(count)),
+        Some(Kind::Star) => Some(lesson::start_stars(count)?),
+        _ => None,
+    };
+    if let Some(mut nodes) = lesson_nodes {
         return run(options, &mut nodes, recording, progress);
     }
+
     let config =
         options::node_config(&options.program_args()).map_err(|e| Failure::new(e.to_string()))?;
     let mut nodes = Simulation::new(options.node_ids(), &config, dir)?;

@@ -182,6 +182,10 @@ impl Processes {
             command = Command::new("/bin/sh");
             command.arg(&self.program);
         }
+        // Without a backtrace, a panic inside std would not name the line of an edited star.
+        if self.program.ends_with("star") {
+            command.env("RUST_BACKTRACE", "1");
+        }
         command.args(&self.args).current_dir(&self.dir);
         command
     }

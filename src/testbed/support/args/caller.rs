@@ -9,8 +9,7 @@
 //!
 //! Paths are relative to the directory where the command was typed. `run.sh` starts the testbed in
 //! the source tree, and passes the user's directory as `RUN_SH_FROM` and the cargo profile as
-//! `RUN_SH_PROFILE`. It compiles the star by itself, and names the binary in `RUN_SH_STAR`, or
-//! in `RUN_SH_STEPPER` if it is the one for virtual time.
+//! `RUN_SH_PROFILE`.
 
 use std::ffi::OsString;
 use std::io;
@@ -88,16 +87,6 @@ pub fn exec_optimised() -> io::Error {
         .args(std::env::args_os().skip(1))
         .env("RUN_SH_PROFILE", "release")
         .exec()
-}
-
-/// Where `run.sh` puts the star.
-pub fn star_path() -> Option<PathBuf> {
-    std::env::var_os("RUN_SH_STAR").map(PathBuf::from)
-}
-
-/// The program that runs the star in virtual time, if `run.sh` has compiled one for this command.
-pub fn stepper_path() -> Option<PathBuf> {
-    std::env::var_os("RUN_SH_STEPPER").map(PathBuf::from)
 }
 
 /// The program's file name, which prefixes error messages.

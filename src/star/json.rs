@@ -1,0 +1,241 @@
+//! JSON: a value, a parser and a writer. The lesson's chapter "Underneath" explains them.
+//!
+//! The parser accepts any valid JSON (RFC 8259) within the two limits below, unless a string holds
+//! half a surrogate pair.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Display, Formatter};
+
+/// How deep arrays and objects may nest. Each level takes room on the stack.
+pub const MAX_DEPTH: usize = 128;
+
+/// How many values a text may hold: about two million. Each takes far more memory than its text.
+pub const MAX_VALUES: usize = 2 << 20;
+
+/// A JSON value. Printing it with `{}` writes it on one line.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Json {
+    Null,
+    Bool(bool),
+    /// The number as it was written, so that no digit is lost.
+    Number(String),
+    String(String),
+    Array(Vec<Json>),
+    /// The fields, sorted by key. A `BTreeMap` would take over 600 bytes for a single one.
+    Object(Box<[(String, Json)]>),
+}
+
+/// Makes a JSON string.
+pub fn string(text: &str) -> Json {
+    Json::String(text.to_owned())
+}
+
+/// Parses a text that holds exactly one value. An error says what is wrong, and where.
+pub fn parse(text: &str) -> Result<Json, String> {
+    let mut parser = Parser {
+        rest: text,
+        values: 0,
+    };
+    let result = parser.document();
+    let position = text.len() - parser.rest.len();
+    result.map_err(|problem| format!("{problem} at byte {position}"))
+}
+
+/// Each method takes one thing off the front of `rest`, the text that is still unread.
+struct Parser<'a> {
+    rest: &'a str,
+    /// How many values it has met.
+    values: usize,
+}
+
+type Parsed<T> = Result<T, &'static str>;
+
+impl Parser<'_> {
+    fn document(&mut self) -> Parsed<Json> {
+        let value = self.value(0)?;
+        self.skip_spaces();
+        if !self.rest.is_empty() {
+            return Err("expected the end of the text");
+        }
+        Ok(value)
+    }
+
+    /// `depth` counts the arrays and objects around this value.
+    fn value(&mut self, depth: usize) -> Parsed<Json> {
+        self.values += 1;
+        self.skip_spaces();
+        match self.rest.chars().next() {
+            _ if self.values > MAX_VALUES => Err("too many values"),
+            Some('[' | '{') if depth == MAX_DEPTH => Err("nested too deeply"),
+            Some('[') => self.array(depth + 1).map(Json::Array),
+            Some('{') => self.object(depth + 1).map(Json::Object),
+            Some('"') => self.string().map(Json::String),
+            Some('-' | '0'..='9') => self.number().map(Json::Number),
+            _ if self.take("true") => Ok(Json::Bool(true)),
+            _ if self.take("false") => Ok(Json::Bool(false)),
+            _ if self.take("null") => Ok(Json::Null),
+            _ => Err("expected a value"),
+        }
+    }
+
+    fn array(&mut self, depth: usize) -> Parsed<Vec<Json>> {
+        self.take("[");
+        let mut items = Vec::new();
+        while !self.take_after_spaces("]") {
+            if !items.is_empty() && !self.take(",") {
+                return Err("expected a comma or ]");
+            }
+            items.push(self.value(depth)?);
+        }
+        Ok(items)
+    }
+
+    /// If a key occurs twice, its last value counts.
+    fn object(&mut self, depth: usize) -> Parsed<Box<[(String, Json)]>> {
+        self.take("{");
+        let mut fields = BTreeMap::new();
+        while !self.take_after_spaces("}") {
+            if !fields.is_empty() && !self.take(",") {
+                return Err("expected a comma or }");
+            }
+            let key = self.string()?;
+            if !self.take_after_spaces(":") {
+                return Err("expected a colon");
+            }
+            fields.insert(key, self.value(depth)?);
+        }
+        Ok(fields.into_iter().collect())
+    }
+
+    fn string(&mut self) -> Parsed<String> {
+        if !self.take_after_spaces("\"") {
+            return Err("expected a string");
+        }
+
+        // Escapes count in UTF-16, where a character may take two units. Half of such a pair is
+        // no character, and replacing it would change the sender's data.
+        let mut units = Vec::new();
+        loop {
+            match self.character()? {
+                '"' => return String::from_utf16(&units).or(Err("half a surrogate pair")),
+                '\\' => units.push(self.escape()?),
+                '\0'..' ' => return Err("a control character needs an escape"),
+                other => units.extend_from_slice(other.encode_utf16(&mut [0; 2])),
+            }
+        }
+    }
+
+    /// Reads what follows a backslash, and returns the UTF-16 unit that it stands for.
+    fn escape(&mut self) -> Parsed<u16> {
+        let character = match self.character()? {
+            same @ ('"' | '\\' | '/') => same,
+            'b' => '\x08',
+            'f' => '\x0c',
+            'n' => '\n',
+            'r' => '\r',
+            't' => '\t',
+            'u' => return self.four_hex_digits(),
+            _ => return Err("unknown escape"),
+        };
+        Ok(character as u16)
+    }
+
+    fn four_hex_digits(&mut self) -> Parsed<u16> {
+        let mut unit = 0;
+        for _ in 0..4 {
+            let digit = self.character()?.to_digit(16);
+            unit = unit * 16 + digit.ok_or("expected a hex digit")? as u16;
+        }
+        Ok(unit)
+    }
+
+    fn number(&mut self) -> Parsed<String> {
+        let start = self.rest;
+        self.take("-");
+        if !self.take("0") {
+            self.digits()?;
+        }
+        if self.take(".") {
+            self.digits()?;
+        }
+        let exponents = ["e+", "e-", "e", "E+", "E-", "E"];
+        if exponents.iter().any(|exponent| self.take(exponent)) {
+            self.digits()?;
+        }
+
+        let length = start.len() - self.rest.len();
+        Ok(start[..length].to_owned())
+    }
+
+    fn digits(&mut self) -> Parsed<()> {
+        let is_digit = |character: char| character.is_ascii_digit();
+        if !self.rest.starts_with(is_digit) {
+            return Err("expected a digit");
+        }
+        self.rest = self.rest.trim_start_matches(is_digit);
+        Ok(())
+    }
+
+    fn character(&mut self) -> Parsed<char> {
+        let next = self.rest.chars().next().ok_or("the string never ends")?;
+        self.rest = &self.rest[next.len_utf8()..];
+        Ok(next)
+    }
+
+    /// Takes `word` if it comes next, and says whether it did.
+    fn take(&mut self, word: &str) -> bool {
+        let after = self.rest.strip_prefix(word);
+        self.rest = after.unwrap_or(self.rest);
+        after.is_some()
+    }
+
+    fn take_after_spaces(&mut self, word: &str) -> bool {
+        self.skip_spaces();
+        self.take(word)
+    }
+
+    fn skip_spaces(&mut self) {
+        self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r']);
+    }
+}
+
+impl Display for Json {
+    fn fmt(&self, out: &mut Formatter<'_>) -> fmt::Result {
+        let comma = |index| if index == 0 { "" } else { "," };
+        match self {
+            Json::Null => write!(out, "null"),
+            Json::Bool(value) => write!(out, "{value}"),
+            Json::Number(digits) => write!(out, "{digits}"),
+            Json::String(text) => write_string(out, text),
+            Json::Array(items) => {
+                write!(out, "[")?;
+                for (index, item) in items.iter().enumerate() {
+                    write!(out, "{}{item}", comma(index))?;
+                }
+                write!(out, "]")
+            }
+            Json::Object(fields) => {
+                write!(out, "{{")?;
+                for (index, (key, value)) in fields.iter().enumerate() {
+                    write!(out, "{}{}:{value}", comma(index), string(key))?;
+                }
+                write!(out, "}}")
+            }
+        }
+    }
+}
+
+fn write_string(out: &mut Formatter<'_>, text: &str) -> fmt::Result {
+    write!(out, "\"")?;
+    for character in text.chars() {
+        match character {
+            '"' | '\\' => write!(out, "\\{character}")?,
+            '\n' => write!(out, "\\n")?,
+            '\r' => write!(out, "\\r")?,
+            '\t' => write!(out, "\\t")?,
+            '\0'..' ' => write!(out, "\\u{:04x}", character as u32)?,
+            _ => write!(out, "{character}")?,
+        }
+    }
+    write!(out, "\"")
+}

@@ -1,0 +1,287 @@
+//! Reading and writing messages, and the values that they carry.
+//!
+//! In Maelstrom's protocol, a message is a single-line JSON object with a source, a destination and
+//! a body. Every body has a type. A request also carries a number, `msg_id`, which the reply echoes
+//! as `in_reply_to`:
+//!
+//! ```text
+//! {"src":"c1","dest":"n3","body":{"type":"broadcast","msg_id":7,"message":42}}
+//! {"src":"n3","dest":"c1","body":{"type":"broadcast_ok","in_reply_to":7}}
+//! ```
+
+use std::cmp::Ordering;
+use std::fmt::Display;
+use std::rc::Rc;
+
+use super::json::{self, Json, string};
+
+/// The maximum length of a client's value, in bytes of JSON. Several must fit in one line.
+const MAX_VALUE_LENGTH: usize = 1 << 20;
+
+/// The maximum depth of a client's value. It leaves room for the messages that carry the value.
+const MAX_VALUE_DEPTH: usize = 100;
+
+/// Parses a line of input. Editors and PowerShell put a byte-order mark before the first one.
+pub fn parse(line: &[u8]) -> Result<Json, String> {
+    let text = str::from_utf8(line).map_err(|error| format!("not JSON: {error}"))?;
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let mut json = json::parse(text).map_err(|problem| format!("not JSON: {problem}"))?;
+    respell_numbers(&mut json);
+    Ok(json)
+}
+
+/// Gives each number one spelling, because Maelstrom re-encodes every message: `1e3` arrives as
+/// `1000.0`. Integers of any size stay exact, and `1` still differs from `1.0`.
+fn respell_numbers(json: &mut Json) {
+    match json {
+        Json::Number(text) if text == "-0" => *text = "0".into(),
+        Json::Number(text) if text.contains(['.', 'e', 'E']) => {
+            if let Ok(float) = text.parse::<f64>()
+                && float.is_finite()
+            {
+                *text = format!("{float:?}");
+            }
+        }
+        Json::Array(items) => items.iter_mut().for_each(respell_numbers),
+        Json::Object(fields) => {
+            for (_, value) in fields {
+                respell_numbers(value);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// A field to write: its name, and something that prints as JSON.
+pub type Field<'a> = (&'static str, &'a dyn Display);
+
+/// Appends a message of type `kind` and a line break to `out`.
+pub fn write(out: &mut Vec<u8>, src: &str, dest: &str, kind: &str, fields: &[Field<'_>]) {
+    let (src, dest, kind) = (string(src), string(dest), string(kind));
+    out.extend(format!(r#"{{"src":{src},"dest":{dest},"body":{{"type":{kind}"#).as_bytes());
+    for (name, value) in fields {
+        out.extend(format!(r#","{name}":{value}"#).as_bytes());
+    }
+    out.extend(b"}}\n");
+}
+
+/// A received message.
+#[derive(Clone, Copy)]
+pub struct Message<'a> {
+    /// The sender's name: `n3` for a node, `c7` for a client.
+    pub src: &'a str,
+    pub dest: &'a str,
+    pub body: Fields<'a>,
+}
+
+impl<'a> Message<'a> {
+    /// Reads the envelope from a parsed line.
+    pub fn read(line: &'a Json) -> Result<Message<'a>, String> {
+        let envelope = as_object(line);
+        let envelope = envelope.ok_or("a message must be an object with src, dest and body")?;
+        Ok(Message {
+            body: envelope.read("body", "an object", as_object)?,
+            src: envelope.text("src")?,
+            dest: envelope.text("dest")?,
+        })
+    }
+
+    /// Appends a reply of type `kind` from the node `id`, unless the message has no `msg_id`. If
+    /// `id` is empty, the reply comes from `dest`.
+    pub fn reply(&self, out: &mut Vec<u8>, id: &str, kind: &str, fields: &[Field<'_>]) {
+        if let Some(msg_id) = self.body.get("msg_id") {
+            let id = if id.is_empty() { self.dest } else { id };
+            let in_reply_to: Field<'_> = ("in_reply_to", msg_id);
+            write(out, id, self.src, kind, &[&[in_reply_to], fields].concat());
+        }
+    }
+
+    /// Replies with an error. If the message has no `msg_id`, returns the text for the log instead.
+    pub fn refuse(&self, out: &mut Vec<u8>, id: &str, refusal: Refusal) -> Result<(), String> {
+        if self.body.get("msg_id").is_none() {
+            return Err(refusal.text);
+        }
+
+        let (code, text) = (refusal.code as u8, string(&refusal.text));
+        self.reply(out, id, "error", &[("code", &code), ("text", &text)]);
+        Ok(())
+    }
+}
+
+/// Maelstrom's error codes. Each of these promises that the request has had no effect.
+#[derive(Clone, Copy)]
+pub enum ErrorCode {
+    NotSupported = 10,
+    TemporarilyUnavailable = 11,
+    MalformedRequest = 12,
+}
+
+impl ErrorCode {
+    /// A refusal with this code and `text`.
+    pub fn because(self, text: &str) -> Refusal {
+        let text = text.into();
+        Refusal { code: self, text }
+    }
+}
+
+/// Why a request was rejected.
+pub struct Refusal {
+    code: ErrorCode,
+    text: String,
+}
+
+/// An error from a field reader means that the request is malformed.
+impl From<String> for Refusal {
+    fn from(text: String) -> Refusal {
+        ErrorCode::MalformedRequest.because(&text)
+    }
+}
+
+/// The fields of a JSON object. If one is missing or invalid, the error says what it must be.
+#[derive(Clone, Copy)]
+pub struct Fields<'a>(&'a [(String, Json)]);
+
+impl<'a> Fields<'a> {
+    fn find(self, name: &str) -> Option<&'a Json> {
+        let (_, value) = self.0.iter().find(|(key, _)| key == name)?;
+        Some(value)
+    }
+
+    /// An optional field; `None` if it is absent or null, which client libraries write for "none".
+    pub fn get(self, name: &str) -> Option<&'a Json> {
+        self.find(name).filter(|value| **value != Json::Null)
+    }
+
+    /// Reads a required field with `read`, which returns `None` for an invalid value.
+    fn read<T>(
+        self,
+        name: &str,
+        expected: &str,
+        read: impl FnOnce(&'a Json) -> Option<T>,
+    ) -> Result<T, String> {
+        let Some(value) = self.find(name) else {
+            return Err(format!("{name} is missing; it must be {expected}"));
+        };
+        read(value).ok_or_else(|| format!("{name} must be {expected}"))
+    }
+
+    /// A string.
+    pub fn text(self, name: &str) -> Result<&'a str, String> {
+        self.read(name, "a string", as_text)
+    }
+
+    /// An array.
+    pub fn items(self, name: &str) -> Result<&'a [Json], String> {
+        self.read(name, "an array", as_array)
+    }
+
+    /// An array of strings.
+    pub fn texts(self, name: &str) -> Result<Vec<&'a str>, String> {
+        let read = |json| as_array(json)?.iter().map(as_text).collect();
+        self.read(name, "an array of strings", read)
+    }
+
+    /// A non-negative integer. It fits in an `i64`, so adding a length to it cannot overflow.
+    pub fn count(self, name: &str) -> Result<usize, String> {
+        let read = |json| as_int(json)?.try_into().ok();
+        self.read(name, "a non-negative integer", read)
+    }
+
+    /// A value of any type, if it is small enough to pass on.
+    pub fn value(self, name: &str) -> Result<Value, String> {
+        let json = self.read(name, "any JSON value", Some)?;
+        let value = Value::new(json);
+
+        let length = value.length();
+        if length > MAX_VALUE_LENGTH {
+            return Err(format!(
+                "{name} is too long: {length} bytes of JSON (the limit is {MAX_VALUE_LENGTH})"
+            ));
+        }
+        if depth(json) > MAX_VALUE_DEPTH {
+            return Err(format!(
+                "{name} is nested too deeply (the limit is {MAX_VALUE_DEPTH} levels)"
+            ));
+        }
+        Ok(value)
+    }
+}
+
+fn as_text(json: &Json) -> Option<&str> {
+    match json {
+        Json::String(text) => Some(text),
+        _ => None,
+    }
+}
+
+fn as_int(json: &Json) -> Option<i64> {
+    match json {
+        Json::Number(text) => text.parse().ok(),
+        _ => None,
+    }
+}
+
+fn as_array(json: &Json) -> Option<&[Json]> {
+    match json {
+        Json::Array(items) => Some(items),
+        _ => None,
+    }
+}
+
+fn as_object(json: &Json) -> Option<Fields<'_>> {
+    match json {
+        Json::Object(fields) => Some(Fields(fields)),
+        _ => None,
+    }
+}
+
+/// The depth of nested arrays and objects in `json`: 0 for a number, 1 for an empty array.
+fn depth(json: &Json) -> usize {
+    let inner = match json {
+        Json::Array(items) => items.iter().map(depth).max(),
+        Json::Object(fields) => fields.iter().map(|(_, value)| depth(value)).max(),
+        _ => return 0,
+    };
+    1 + inner.unwrap_or(0)
+}
+
+/// Any JSON value, as text. All spellings of a value have the same text. Clones share it, so the
+/// hub can queue a value for every leaf without copying it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Value(Rc<str>);
+
+impl Value {
+    /// Copies a value that another node has accepted. For a client's, use [`Fields::value`].
+    pub fn new(json: &Json) -> Value {
+        Value(json.to_string().into())
+    }
+
+    /// The length of the text in bytes.
+    pub fn length(&self) -> usize {
+        self.0.len()
+    }
+}
+
+/// Shorter values come first, so that a `read` lists 9 before 10.
+impl Ord for Value {
+    fn cmp(&self, other: &Value) -> Ordering {
+        (self.length(), &self.0).cmp(&(other.length(), &other.0))
+    }
+}
+
+impl PartialOrd for Value {
+    fn partial_cmp(&self, other: &Value) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+/// Returns the text of a JSON array of these values.
+pub fn list<'a>(values: impl IntoIterator<Item = &'a Value>) -> String {
+    let texts = Vec::from_iter(values.into_iter().map(|value| &*value.0));
+    format!("[{}]", texts.join(","))
+}
+
+/// The testbed looks for these bytes to tell our `star` from a user's program with the same name.
+/// No code reads them, so `used` keeps the compiler from dropping them.
+#[used]
+static SIGNATURE: [u8; 23] = *b"hubcast-library-4f1c9a7";
