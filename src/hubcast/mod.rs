@@ -19,7 +19,10 @@
 //! | `link` | a reliable stream between two neighbours |
 //! | `item` | what those streams carry |
 //! | `limits` | size thresholds |
-//! | `os` | large writes, signals and `exec` |
+//! | `stdio` | the poll loop, large writes, signals and `exec` |
+//! | `message` | the envelope, and the fields of a body |
+//! | `json` | the parser and the writer |
+//! | `time` | instants |
 //! | `model_checker` | the search behind the model tests |
 
 pub mod cluster;
@@ -31,11 +34,14 @@ pub mod event;
 pub mod gossip;
 pub mod item;
 pub mod journal;
+pub mod json;
 pub mod limits;
 pub mod link;
+pub mod message;
 #[cfg(test)]
 mod model_checker;
 pub mod node;
 pub mod ordered;
-pub mod os;
+pub mod stdio;
+pub mod time;
 pub mod workload;

@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use crate::json::*;
+use super::*;
 
 fn parse(text: &str) -> Result<Json<'_>, JsonError> {
     Json::parse(text.as_bytes())

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::json::JsonError;
+use crate::json::JsonError;
 
 /// The Maelstrom error codes that the node uses. All of them except [`Timeout`] are *definite
 /// errors*: the operation has not happened, and never will.

@@ -15,6 +15,8 @@ mod limits;
 mod numbers;
 mod parser;
 mod strings;
+#[cfg(test)]
+mod tests;
 mod write;
 
 pub use limits::{MAX_DEPTH, MAX_VALUES};

@@ -1,14 +1,14 @@
-//! Standard I/O: waiting for input, reading lines, and writing a log.
+//! Standard I/O: waiting for input, reading lines, and writing replies and a log.
 //!
 //! A single poll(2) call waits for input or the node's next deadline, whichever comes first. There
 //! are no threads and no busy-waiting, so an idle node uses no CPU.
 //!
 //! ```text
-//! loop:   timeout = star.poll_timeout() - now       no deadline: no timeout
+//! loop:   timeout = node.poll_timeout() - now       no deadline: no timeout
 //!         poll(stdin, timeout)                      the only place to wait
-//!         read once; every complete line -> star.handle_line(now, line, out)
-//!         star.end_turn(now, out)                   timers that are due fire
-//!         write out to stdout
+//!         read once; every complete line -> node.handle_line(now, line)
+//!         node.end_turn(now)                        timers that are due fire
+//!         write what the node transmits to stdout
 //! ```
 //!
 //! With no deadline pending, the node blocks until input arrives. Chapter 3 of the lesson builds
@@ -19,14 +19,21 @@
 //! directly into [`Lines`].
 //!
 //! It needs `unsafe` code, because std has no equivalent of `poll`. Read `poll.rs` and `lines.rs`
-//! next; `log.rs` is a non-blocking log.
+//! next. `log.rs` is a non-blocking log, `output.rs` writes large replies, `signals.rs` is for
+//! containers, and `exec.rs` starts the testbed.
 
+mod exec;
 mod lines;
 mod log;
-pub(crate) mod poll;
+mod output;
+mod poll;
+mod signals;
 
+pub use exec::exec_neighbour;
 pub use lines::{Line, Lines, MAX_LINE};
 pub use log::LogOutput;
+pub use output::Output;
+pub use signals::end_on_signals_as_process_1;
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
@@ -109,7 +116,7 @@ pub enum Arrival {
 /// # Errors
 ///
 /// `BrokenPipe` if the reader has closed the pipe, or any other write(2) error.
-pub fn write_all(mut file: &File, mut bytes: &[u8]) -> io::Result<()> {
+fn write_all(mut file: &File, mut bytes: &[u8]) -> io::Result<()> {
     while !bytes.is_empty() {
         match file.write(bytes) {
             Ok(0) => return Err(ErrorKind::WriteZero.into()),
@@ -125,12 +132,12 @@ pub fn write_all(mut file: &File, mut bytes: &[u8]) -> io::Result<()> {
 
 /// Duplicates the descriptor of a standard stream, to bypass std's buffers. Nothing else may use
 /// the stream from now on.
-pub(crate) fn unbuffered(stream: impl AsFd) -> io::Result<File> {
+fn unbuffered(stream: impl AsFd) -> io::Result<File> {
     Ok(File::from(stream.as_fd().try_clone_to_owned()?))
 }
 
 /// Whether a failed read or write transferred nothing and can be retried: a signal interrupted it,
 /// or another process made the descriptor non-blocking.
-pub(crate) fn is_temporary(error: &io::Error) -> bool {
+fn is_temporary(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::WouldBlock)
 }

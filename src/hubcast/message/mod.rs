@@ -10,7 +10,7 @@
 //! {"src":"n3","dest":"n0","body":{"type":"delta","offset":9,"values":[42],"ack":120}}
 //! ```
 //!
-//! The last line is the star's only message between nodes. It has no `msg_id`, so it gets no reply.
+//! The last line is a message between nodes. It has no `msg_id`, so it gets no reply.
 //!
 //! [`Message::read`] parses the envelope and [`write()`] writes it. Other modules read the rest of
 //! the body with [`Fields`] and write it with [`json::Object`].
@@ -26,7 +26,7 @@ pub use value::Value;
 
 use std::fmt;
 
-use super::json::{self, Json};
+use crate::json::{self, Json};
 
 /// A received message. It borrows from the parsed line.
 #[derive(Clone, Copy, Debug)]
@@ -234,8 +234,8 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Linked into every program that uses this module, so that the testbed can tell our `star` and
-/// `flood` from a user's programs with the same names.
+/// Linked into every program that uses this module, so that the testbed can tell our `flood` from
+/// a user's program with the same name. The star has the same bytes.
 #[doc(hidden)]
 #[used]
 pub static SIGNATURE: [u8; 23] = *b"hubcast-library-4f1c9a7";

@@ -1,9 +1,9 @@
-//! The values that `star` and `flood` broadcast.
+//! The values that `flood` broadcasts, and the limits on any value.
 
 use std::sync::Arc;
 
 use super::Fields;
-use super::json::{Json, encode_int};
+use crate::json::{Json, encode_int};
 
 /// The maximum length of a client's value, in bytes of JSON. Several must fit in one line.
 pub(crate) const MAX_LENGTH: usize = 1 << 20;
