@@ -46,6 +46,7 @@
 //! `src/flood.rs` is the naive node that this one improves on, and `src/star.py` is
 //! this node in Python. Afterwards, read the three modules in `src/star/`, which are all it needs.
 
+// Without `path`, Rust would look for the modules beside this file.
 #[path = "star/json.rs"]
 mod json;
 #[path = "star/message.rs"]
@@ -199,11 +200,12 @@ impl Star {
         self.is_hub = *hub == id;
 
         let neighbours = if self.is_hub { leaves } else { &nodes[..1] };
-        let link = |&neighbour: &&str| Link {
-            neighbour: neighbour.into(),
-            ..Link::default()
-        };
-        self.links = neighbours.iter().map(link).collect();
+        for neighbour in neighbours {
+            self.links.push(Link {
+                neighbour: neighbour.to_string(),
+                ..Link::default()
+            });
+        }
         Ok(())
     }
 
@@ -293,6 +295,7 @@ impl Star {
 
     /// Returns when the next message is due, or `None` if there is nothing to send.
     pub fn poll_timeout(&self) -> Option<Instant> {
+        // Both deadlines of each link, without those that are `None`.
         self.links
             .iter()
             .flat_map(|link| [link.send_at, link.ack_at])
@@ -301,8 +304,8 @@ impl Star {
     }
 }
 
-/// Runs the event loop. Each turn sleeps until a line arrives or a message is due, handles all
-/// available lines, and sends whatever is due.
+/// Runs the event loop. Each turn sleeps until a line arrives or a message is due, handles the
+/// lines that one read completes, and sends whatever is due.
 ///
 /// In other languages, `select` with a timeout can wait for both.
 fn main() -> io::Result<()> {
@@ -319,7 +322,8 @@ fn main() -> io::Result<()> {
 
         let now = start.elapsed();
         for line in lines {
-            if let Err(reason) = line.and_then(|line| star.handle_line(now, &line, &mut out)) {
+            let result = line.and_then(|bytes| star.handle_line(now, &bytes, &mut out));
+            if let Err(reason) = result {
                 stdio::log(&format!("ignored: {reason}"));
             }
         }

@@ -128,7 +128,9 @@ impl Parser<'_> {
     /// Reads what follows a backslash, and returns the UTF-16 unit that it stands for.
     fn escape(&mut self) -> Parsed<u16> {
         let character = match self.character()? {
-            same @ ('"' | '\\' | '/') => same,
+            '"' => '"',
+            '\\' => '\\',
+            '/' => '/',
             'b' => '\x08',
             'f' => '\x0c',
             'n' => '\n',

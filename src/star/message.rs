@@ -31,7 +31,8 @@ pub fn parse(line: &[u8]) -> Result<Json, String> {
 }
 
 /// Gives each number one spelling, because Maelstrom re-encodes every message: `1e3` arrives as
-/// `1000.0`. Integers of any size stay exact, and `1` still differs from `1.0`.
+/// `1000.0`. As there, a number with a fraction or an exponent is rounded to an `f64`, unless it is
+/// too large for one. Integers of any size stay exact, and `1` still differs from `1.0`.
 fn respell_numbers(json: &mut Json) {
     match json {
         Json::Number(text) if text == "-0" => *text = "0".into(),
@@ -39,7 +40,7 @@ fn respell_numbers(json: &mut Json) {
             if let Ok(float) = text.parse::<f64>()
                 && float.is_finite()
             {
-                *text = format!("{float:?}");
+                *text = format!("{float:?}"); // Unlike `{float}`, this keeps the `.0`.
             }
         }
         Json::Array(items) => items.iter_mut().for_each(respell_numbers),
@@ -58,10 +59,14 @@ pub type Field<'a> = (&'static str, &'a dyn Display);
 /// Appends a message of type `kind` and a line break to `out`.
 pub fn write(out: &mut Vec<u8>, src: &str, dest: &str, kind: &str, fields: &[Field<'_>]) {
     let (src, dest, kind) = (string(src), string(dest), string(kind));
+
+    // A raw string, `r#"…"#`, may hold quotes. In `format!`, `{{` stands for one brace.
     out.extend(format!(r#"{{"src":{src},"dest":{dest},"body":{{"type":{kind}"#).as_bytes());
     for (name, value) in fields {
         out.extend(format!(r#","{name}":{value}"#).as_bytes());
     }
+
+    // Close the body and the envelope.
     out.extend(b"}}\n");
 }
 
@@ -86,13 +91,15 @@ impl<'a> Message<'a> {
         })
     }
 
-    /// Appends a reply of type `kind` from the node `id`, unless the message has no `msg_id`. If
-    /// `id` is empty, the reply comes from `dest`.
+    /// Appends a reply of type `kind` from the node `id`, unless the message has no `msg_id`.
+    /// Before `init`, `id` is empty, and the reply comes from `dest`.
     pub fn reply(&self, out: &mut Vec<u8>, id: &str, kind: &str, fields: &[Field<'_>]) {
         if let Some(msg_id) = self.body.get("msg_id") {
             let id = if id.is_empty() { self.dest } else { id };
             let in_reply_to: Field<'_> = ("in_reply_to", msg_id);
-            write(out, id, self.src, kind, &[&[in_reply_to], fields].concat());
+            let mut all_fields = vec![in_reply_to];
+            all_fields.extend(fields);
+            write(out, id, self.src, kind, &all_fields);
         }
     }
 
@@ -152,17 +159,17 @@ impl<'a> Fields<'a> {
         self.find(name).filter(|value| **value != Json::Null)
     }
 
-    /// Reads a required field with `read`, which returns `None` for an invalid value.
+    /// Reads a required field with `convert`, which returns `None` for an invalid value.
     fn read<T>(
         self,
         name: &str,
         expected: &str,
-        read: impl FnOnce(&'a Json) -> Option<T>,
+        convert: impl FnOnce(&'a Json) -> Option<T>,
     ) -> Result<T, String> {
         let Some(value) = self.find(name) else {
             return Err(format!("{name} is missing; it must be {expected}"));
         };
-        read(value).ok_or_else(|| format!("{name} must be {expected}"))
+        convert(value).ok_or_else(|| format!("{name} must be {expected}"))
     }
 
     /// A string.
@@ -177,19 +184,17 @@ impl<'a> Fields<'a> {
 
     /// An array of strings.
     pub fn texts(self, name: &str) -> Result<Vec<&'a str>, String> {
-        let read = |json| as_array(json)?.iter().map(as_text).collect();
-        self.read(name, "an array of strings", read)
+        self.read(name, "an array of strings", as_texts)
     }
 
-    /// A non-negative integer. It fits in an `i64`, so adding a length to it cannot overflow.
+    /// A non-negative integer.
     pub fn count(self, name: &str) -> Result<usize, String> {
-        let read = |json| as_int(json)?.try_into().ok();
-        self.read(name, "a non-negative integer", read)
+        self.read(name, "a non-negative integer", as_count)
     }
 
     /// A value of any type, if it is small enough to pass on.
     pub fn value(self, name: &str) -> Result<Value, String> {
-        let json = self.read(name, "any JSON value", Some)?;
+        let json = self.read(name, "any JSON value", Some)?; // `Some` accepts everything.
         let value = Value::new(json);
 
         let length = value.length();
@@ -214,11 +219,18 @@ fn as_text(json: &Json) -> Option<&str> {
     }
 }
 
-fn as_int(json: &Json) -> Option<i64> {
-    match json {
-        Json::Number(text) => text.parse().ok(),
-        _ => None,
-    }
+/// Collecting into an `Option` gives `None` if any item is not a string.
+fn as_texts(json: &Json) -> Option<Vec<&str>> {
+    as_array(json)?.iter().map(as_text).collect()
+}
+
+/// A count must fit in an `i64`, so that adding a length to it cannot overflow.
+fn as_count(json: &Json) -> Option<usize> {
+    let Json::Number(text) = json else {
+        return None;
+    };
+    let int: i64 = text.parse().ok()?;
+    usize::try_from(int).ok()
 }
 
 fn as_array(json: &Json) -> Option<&[Json]> {
@@ -245,8 +257,8 @@ fn depth(json: &Json) -> usize {
     1 + inner.unwrap_or(0)
 }
 
-/// Any JSON value, as text. All spellings of a value have the same text. Clones share it, so the
-/// hub can queue a value for every leaf without copying it.
+/// Any JSON value, as text. Clones share it (`Rc`), so the hub can queue a value for every leaf
+/// without copying it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Value(Rc<str>);
 
@@ -277,11 +289,11 @@ impl PartialOrd for Value {
 
 /// Returns the text of a JSON array of these values.
 pub fn list<'a>(values: impl IntoIterator<Item = &'a Value>) -> String {
-    let texts = Vec::from_iter(values.into_iter().map(|value| &*value.0));
+    let texts = Vec::from_iter(values.into_iter().map(|Value(text)| text.as_ref()));
     format!("[{}]", texts.join(","))
 }
 
-/// The testbed looks for these bytes to tell our `star` from a user's program with the same name.
-/// No code reads them, so `used` keeps the compiler from dropping them.
+/// This is no part of the protocol, and a port needs none. `hubcast` looks for these bytes in a
+/// program called `star`, to tell ours from yours. `used` keeps the compiler from dropping them.
 #[used]
 static SIGNATURE: [u8; 23] = *b"hubcast-library-4f1c9a7";

@@ -4,7 +4,8 @@
 //! are no threads and no busy-waiting, so an idle node uses no CPU.
 //!
 //! Polling does not mix with buffered reads. `std::io::Stdin` reads ahead, so poll would report no
-//! input while a message sits in its buffer. This module therefore reads the descriptor directly.
+//! input while a message sits in its buffer. This module therefore reads directly from the
+//! *descriptor*, the number by which the kernel knows an open file or pipe.
 
 use std::ffi::{c_int, c_short};
 use std::fs::File;
@@ -84,6 +85,8 @@ impl Input {
 }
 
 /// Writes all of `bytes` to `file`. It waits for room, even if the descriptor is non-blocking.
+///
+/// A shared `&File` is enough to write with, since the position and the buffer are the kernel's.
 pub fn write_all(mut file: &File, mut bytes: &[u8]) -> io::Result<()> {
     while !bytes.is_empty() {
         match file.write(bytes) {
@@ -103,7 +106,7 @@ pub fn write_all(mut file: &File, mut bytes: &[u8]) -> io::Result<()> {
 pub fn log(text: &str) {
     let mut stderr = io::stderr();
     if let Ok(true) = wait_until_ready(&stderr, POLLOUT, Some(Duration::ZERO)) {
-        // A pipe that has room takes at least 512 bytes at once.
+        // A pipe that has room takes at least 512 bytes at once, so a short line never waits.
         let _ = stderr.write(format!("{text}\n").as_bytes());
     }
 }

@@ -26,7 +26,12 @@ fn compile_edit(name: &str, (right, wrong): (&str, &str), program: &str) -> Path
     fs::write(path, source.replace(right, wrong)).unwrap();
 
     let mut rustc = Command::new("rustc");
-    rustc.args(["--edition", "2024", "-Cdebuginfo=line-tables-only"]);
+    rustc.args([
+        "--edition",
+        "2024",
+        "-Copt-level=1",
+        "-Cdebuginfo=line-tables-only",
+    ]);
     run_command(0, rustc.args(program.split(' ')).current_dir(&dir));
     dir
 }
@@ -42,7 +47,7 @@ fn check_partition(name: &str, edit: (&str, &str), status: i32, expected: &str) 
 }
 
 fn assert_partition_fails(name: &str, edit: (&str, &str)) {
-    check_partition(name, edit, 1, " lost");
+    check_partition(name, edit, 1, " acknowledged values were lost");
 }
 
 /// These bugs lose a value only if the other direction is idle. Otherwise its acks carry it.
@@ -81,7 +86,9 @@ fn partition_fails_a_star_that_forgets_what_it_sent() {
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_that_counts_duplicates() {
     let right = "link.received = link.received.max(offset + values.len());";
-    assert_partition_fails("duplicates", (right, "link.received += values.len();"));
+    // Whether its acks cost a value depends on the seed, but they always go too far.
+    let edit = (right, "link.received += values.len();");
+    check_partition("duplicates", edit, 1, ", which had sent only ");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use crate::explain::ExplainedRun;
 use crate::run::options::Job;
 use crate::run::result::{Fault, Limits, limits};
 use crate::support::terminal::Style;
-use crate::support::words::{percent, plural};
+use crate::support::words::percent;
 use crate::workloads::quantile;
 use crate::world::nemesis::OUTLAST;
 
@@ -203,7 +203,7 @@ impl ExplainedRun {
     ///
     /// ```text
     /// time from a partition's end until every node has every value
-    /// 4 random ones, median      370 ms     1420 ms
+    /// the first 4 (median)       370 ms     1420 ms
     /// the last one               430 ms     1310 ms
     /// ```
     pub fn recovery_rows(&self, star: &Column, layout: Layout) -> String {
@@ -211,7 +211,7 @@ impl ExplainedRun {
             return String::new();
         };
         let names = [
-            format!("{}, median", plural(earlier.len(), "random one")),
+            format!("the first {} (median)", earlier.len()),
             "the last one".into(),
         ];
 
@@ -230,10 +230,11 @@ impl ExplainedRun {
 
         let length = last.end.unwrap_or(last.start) - last.start;
         text + &layout.sentence(&format!(
-            "The last one cut off the hub for {:.1} s, until {} s after the last write. With no new \
-             value to send, the nodes had to retransmit what it had dropped.",
+            "The last partition cut off the hub for {:.1} s, until {extra} s after the last \
+             broadcast, so only retransmission could repair it. No client read during those \
+             {extra} s, so they add nothing to the stable latency.",
             length.as_secs_f64(),
-            OUTLAST.as_secs()
+            extra = OUTLAST.as_secs()
         ))
     }
 }

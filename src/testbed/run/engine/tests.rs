@@ -280,3 +280,26 @@ fn a_delta_without_values_counts_as_an_ack() {
     }
     assert_eq!((counts.server.delta, counts.server.ack), (2, 1));
 }
+
+#[test]
+fn an_ack_beyond_the_stream_is_a_problem_unless_a_node_was_killed() {
+    let problems = |ack: u64, was_killed: bool| {
+        let mut transport = Transport::new(&options(Job::Test, "--bin star"));
+        let mut counts = Counts::default();
+        let mut send = |transport: &mut Transport, src, dest, fields: &str| {
+            let body = format!(r#"{{"type":"delta","offset":0,{fields}}}"#);
+            let body = Json::parse(body.as_bytes()).unwrap();
+            transport.count(Instant::ZERO, src, dest, &body, &mut counts);
+        };
+
+        send(&mut transport, 0, 1, r#""values":[7,8],"ack":0"#);
+        if was_killed {
+            transport.reset_streams(0);
+        }
+        send(&mut transport, 1, 0, &format!(r#""values":[],"ack":{ack}"#));
+        counts.problems.all()
+    };
+
+    assert!(problems(2, false).is_empty() && problems(3, true).is_empty());
+    problems(3, false)[0].assert_contains("acknowledged 3 values from n");
+}

@@ -8,8 +8,10 @@ use super::events::Packet;
 use super::floods::Floods;
 use super::inbox::Inbox;
 use super::replies::type_of;
+use crate::nodes::program::Kind;
 use crate::run::options::Options;
 use crate::run::result::Counts;
+use crate::support::words::plural;
 use crate::world::network::Network;
 use crate::world::services::{self, Services};
 use hubcast::json::Json;
@@ -42,6 +44,9 @@ pub struct Transport {
     bytes_in_flight: usize,
     /// For each (source, destination), one past the highest offset sent.
     stream_ends: BTreeMap<(usize, usize), u64>,
+    /// Whether an ack must stay within its stream. That is not so once a node has been killed, nor
+    /// for hubcast, whose streams start over. A story's transcript points out such acks by itself.
+    checks_acks: bool,
     /// How many messages each server has exchanged with the others.
     message_counts: Vec<u64>,
 }
@@ -76,6 +81,12 @@ impl Transport {
             delivered_lines: 0,
             bytes_in_flight: 0,
             stream_ends: BTreeMap::new(),
+            checks_acks: options
+                .nodes
+                .bin
+                .as_ref()
+                .is_some_and(|bin| bin.kind != Kind::Hubcast)
+                && options.load.steps.is_empty(),
             message_counts: vec![0; names.len()],
             names,
         }
@@ -164,6 +175,7 @@ impl Transport {
     /// Forgets a killed node's streams, since its next incarnation starts at offset 0.
     pub fn reset_streams(&mut self, node: usize) {
         self.stream_ends.retain(|(src, _), _| *src != node);
+        self.checks_acks = false;
     }
 
     /// Adds a message between servers to the `counts`.
@@ -180,6 +192,10 @@ impl Transport {
             if !self.is_service(server) {
                 counts.busiest_node = counts.busiest_node.max(self.message_counts[server]);
             }
+        }
+
+        if let Some(text) = self.describe_false_ack(src, dest, body) {
+            counts.problems.add_stricter(text);
         }
 
         let messages = &mut counts.server;
@@ -199,6 +215,25 @@ impl Transport {
             // Other programs' message types count only towards the total.
             _ => {}
         }
+    }
+
+    /// Objects if this is the star's `delta`, and acknowledges more values than `dest` has sent.
+    /// Whether that loses any depends on which messages are dropped next.
+    fn describe_false_ack(&self, src: usize, dest: usize, body: &Json<'_>) -> Option<String> {
+        let is_stars = type_of(body)? == "delta"
+            && body.as_object()?.len() == 4
+            && body.get("offset").and(body.get("values")).is_some();
+        let ack = body.get("ack")?.as_count()?;
+        let sent = self.stream_ends.get(&(dest, src)).copied().unwrap_or(0);
+
+        (self.checks_acks && is_stars && ack > sent).then(|| {
+            format!(
+                "{} acknowledged {} from {}, which had sent only {sent}",
+                self.name(src),
+                plural(ack as usize, "value"),
+                self.name(dest)
+            )
+        })
     }
 
     /// Notes how far a `delta` reaches in the numbered stream of values from `src` to `dest`.

@@ -18,7 +18,7 @@ use hubcast::workload::Name;
 
 use crate::nodes::cluster;
 use crate::nodes::processes::DATA_DIR;
-use crate::nodes::program::Kind;
+use crate::nodes::program::{Kind, Program};
 use crate::support::args::{NODE_OPTIONS, Spec, caller};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Load};
@@ -223,7 +223,9 @@ impl Options {
     /// Whether breaking one of the testbed's stricter rules invalidates the run. If not, the report
     /// only notes it.
     pub fn is_strict(&self) -> bool {
-        self.rules.strict || self.nodes.bin.is_none()
+        // `partition` is the test of the star's retransmissions, with or without hubcast beside it.
+        let is_held_to_rules = |bin: &Program| bin.kind == Kind::Star && self.job == Job::Partition;
+        self.rules.strict || self.nodes.bin.as_ref().is_none_or(is_held_to_rules)
     }
 
     /// Whether the run imitates Maelstrom's [quirks](crate::run), which affect late replies,
