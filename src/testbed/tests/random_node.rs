@@ -22,7 +22,7 @@ use crate::tests::lines::{addresses, field, send, text};
 use crate::tests::{in_scratch_dir, parse_run};
 
 /// The addresses that the network accepts in a three-node cluster.
-const NAMES: &str = "n0 n1 n2 c0 c1 c2 c6 c9 c11 c01 c+1 seq-kv lin-kv lww-kv lin-tso";
+const NAMES: &str = "n0 n1 n2 c0 c1 c2 c6 c7 c9 c01 c+1 seq-kv lin-kv lww-kv lin-tso";
 
 const TYPES: &str = "init init_ok topology_ok error read read_ok write write_ok cas cas_ok ts ts_ok \
                      broadcast add_ok txn txn_ok send_ok poll_ok delta sync ack é";
