@@ -1,60 +1,177 @@
 //! Says where the time or the messages went in a run that misses a limit.
+//!
+//! Each sentence states a figure that holds for many values. None guesses at a node's algorithm.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::ExplainedRun;
-use super::causes::{journey, retransmissions};
-use crate::recording::reader::Recorded;
-use crate::run::result::Metric;
+use super::causes::{TypicalJourney, Values};
+use crate::run::result::{Check, Limits, Metric, Source, deciding};
+use crate::support::words::{duration, list, plural};
 use crate::workloads::{StableItem, quantile};
 
+/// A shorter time is just what a node takes to handle a message.
+const MIN_DELAY: Duration = Duration::from_millis(20);
+
+/// A hop that takes this many times the network's latency has waited for the machine.
+const SLOW_HOP: f64 = 1.5;
+
+/// The nodes use the suggested topology if they send values over this share of its links, and over
+/// no others.
+const MIN_LINKS_USED: f64 = 0.9;
+
 impl ExplainedRun {
-    /// The metrics that are over a limit which decides the run.
-    pub(super) fn missed_metrics(&self) -> Vec<Metric> {
-        let findings = self.ranking().findings;
-        findings
-            .iter()
-            .filter_map(|it| it.finding.metric())
-            .collect()
+    /// The checks that are over a limit which decides the run.
+    pub(super) fn missed_checks(&self) -> Vec<Check> {
+        let findings = self.ranking().findings.into_iter();
+        let checks = findings.filter_map(|it| match it.finding.source {
+            Source::Limit(check) => Some(check),
+            _ => None,
+        });
+        checks.collect()
     }
 
-    /// The value that stands for a missed limit on latency, and the word for it: the median value,
-    /// or the slowest if only the maximum is over.
-    pub(super) fn find_late_value(&self) -> Option<(StableItem, &'static str)> {
-        let missed = self.missed_metrics();
-        let (fraction, role) = if missed.contains(&Metric::Median) {
-            (0.5, "median")
-        } else if missed.iter().any(|metric| *metric != Metric::Messages) {
-            (1.0, "slowest")
-        } else {
-            return None;
-        };
+    /// The check that a high latency is explained for: the median's, or else a maximum's.
+    fn find_missed_latency(&self) -> Option<Check> {
+        let checks = self.missed_checks().into_iter();
+        let latencies = checks.filter(|check| check.metric != Metric::Messages);
+        latencies.min_by_key(|check| check.metric != Metric::Median)
+    }
 
+    /// The values that stand for a missed latency, fastest first: all of them if the median is
+    /// over its limit, and otherwise those that are over it themselves.
+    fn list_late_values(&self, check: Check) -> Vec<StableItem> {
         let mut values = self.verdict.stable.clone();
+        if check.metric != Metric::Median {
+            values.retain(|value| value.latency_ms() as f64 >= check.limit);
+        }
         values.sort_by_key(|value| value.latency);
-        Some((quantile(&values, fraction)?, role))
+        values
+    }
+
+    /// The late value in the middle, for the reader to trace.
+    pub fn find_late_value(&self) -> Option<StableItem> {
+        quantile(&self.list_late_values(self.find_missed_latency()?), 0.5)
     }
 
     /// One paragraph for too many messages and one for a high latency, as far as they apply.
-    pub(super) fn explain_limits(&self, run: &Recorded<'_>) -> Vec<String> {
-        let mut paragraphs = Vec::new();
-        if self.missed_metrics().contains(&Metric::Messages) {
-            paragraphs.push(self.explain_messages(run));
-        }
-        if let Some((value, role)) = self.find_late_value() {
-            paragraphs.push(journey::describe(run, &value, role));
+    pub(super) fn explain_limits(&self, values: &Values<'_>) -> Vec<String> {
+        let checks = self.missed_checks();
+        let has_too_many = checks.iter().any(|it| it.metric == Metric::Messages);
+        let breakdown = self.breakdown.as_ref().filter(|_| has_too_many);
+        let mut paragraphs = Vec::from_iter(breakdown.map(ToString::to_string));
+
+        let latency = self.find_missed_latency();
+        paragraphs.extend(latency.map(|check| self.explain_latency(values, check)));
+
+        // The topology is no reason for too many messages, unless it offers several routes.
+        let may_matter = latency.is_some() || breakdown.is_some_and(|it| it.has_detours());
+        if let Some(last) = paragraphs.last_mut()
+            && may_matter
+            && self.uses_suggested_topology(values)
+        {
+            *last += &format!(
+                ". The nodes use the suggested topology, {}; they may ignore it, or get another with \
+                 --topology",
+                self.options.nodes.topology.name()
+            );
         }
         paragraphs
     }
 
-    fn explain_messages(&self, run: &Recorded<'_>) -> String {
-        let Some(breakdown) = &self.breakdown else {
-            return "the messages cannot be broken down, because the testbed does not find the \
-                    values in them"
-                .into();
+    /// Says what the late values typically spent their time on, without a final full stop.
+    fn explain_latency(&self, values: &Values<'_>, check: Check) -> String {
+        if let Some([early, late]) = values.find_growing_backlog() {
+            return format!(
+                "the nodes fall ever further behind: early in the run they held values for up to \
+                 about {}, and late in it for {}",
+                duration(early),
+                duration(late)
+            );
+        }
+
+        let late_values = self.list_late_values(check);
+        let Some(journey) = values.find_typical_journey(&late_values) else {
+            return "the testbed cannot follow the late values through the nodes' messages".into();
+        };
+        let subject = match (check.metric, late_values.len()) {
+            (Metric::Median, _) => "a typical value".into(),
+            (_, 1) => "the slowest value".into(),
+            (_, count) => format!("the {count} slowest values typically"),
         };
 
-        match retransmissions::describe(run, self.options.network.latency * 2) {
-            Some(repeats) => format!("{breakdown}. {repeats}"),
-            None => breakdown.to_string(),
+        let mut sentences = vec![format!("{subject} {}", self.describe_route(&journey))];
+        if self.is_short_of_cpu(&journey) {
+            sentences.push("The CPUs could not keep up, which lengthens both times".into());
+        } else {
+            sentences.extend(self.blame_hops(&journey, check.metric));
+            sentences.extend(describe_reads(&journey));
         }
+        sentences.join(". ")
     }
+
+    fn describe_route(&self, journey: &TypicalJourney) -> String {
+        let mut text = format!(
+            "took {} to the last node: {} on the wire, and {} per hop held by the nodes",
+            plural(journey.hops, "hop"),
+            duration(journey.on_wire),
+            duration(journey.held_per_hop)
+        );
+        if let Some(node) = journey.main_holder
+            && journey.held_per_hop >= MIN_DELAY
+        {
+            text += &format!(", mostly by {}", self.options.node_ids()[node]);
+        }
+        text
+    }
+
+    /// Whether the nodes filled the CPUs, or left the testbed too little to deliver on time.
+    fn is_short_of_cpu(&self, journey: &TypicalJourney) -> bool {
+        let expected = self.options.network.latency * journey.hops as u32;
+        let is_delivery_late = journey.on_wire > expected.mul_f64(SLOW_HOP) + MIN_DELAY;
+        let is_real = !self.options.virtual_time;
+        self.is_overloaded() || (is_real && is_delivery_late)
+    }
+
+    /// Names the challenges whose limit on this metric is missed even without any time held.
+    fn blame_hops(&self, journey: &TypicalJourney, metric: Metric) -> Option<String> {
+        let on_network = self.options.network.latency * journey.hops as u32;
+        let unavoidable = journey.unheld_latency.min(on_network).as_millis() as u64;
+        let is_missed = |limits: &&Limits| match metric {
+            Metric::Median => unavoidable >= limits.median,
+            Metric::Maximum => unavoidable >= limits.maximum,
+            _ => false,
+        };
+
+        let missed = deciding(&self.options).iter().filter(is_missed);
+        let names = list(missed.map(|limits| limits.name));
+        (!names.is_empty()).then(|| format!("The hops alone are too many for {names}"))
+    }
+
+    fn uses_suggested_topology(&self, values: &Values<'_>) -> bool {
+        let nodes = &self.options.nodes;
+        let undirected = |(one, other): (usize, usize)| (one.min(other), one.max(other));
+        let links_of = |node| {
+            let neighbours = nodes.topology.neighbours(nodes.count, node).into_iter();
+            neighbours.map(move |other| undirected((node, other)))
+        };
+
+        let suggested = BTreeSet::from_iter((0..nodes.count).flat_map(links_of));
+        let used = BTreeSet::from_iter(values.links().map(undirected));
+        let share = used.len() as f64 / suggested.len() as f64;
+        self.options.nodes.bin.is_some() && used.is_subset(&suggested) && share >= MIN_LINKS_USED
+    }
+}
+
+/// Says why the stable latency differs from the trip, if it does.
+fn describe_reads(journey: &TypicalJourney) -> Option<String> {
+    if journey.read_lag >= MIN_DELAY {
+        let lag = duration(journey.read_lag);
+        return Some(format!("Reads went on missing it for {lag} after that"));
+    }
+
+    let is_shorter = journey.stable_latency + MIN_DELAY <= journey.trip;
+    let text = "Stable latency ends sooner, at the last read that misses it";
+    is_shorter.then(|| text.into())
 }

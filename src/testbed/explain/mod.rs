@@ -17,18 +17,23 @@ use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use hubcast::time::Instant;
+
 use crate::recording::reader::{Files, Recorded};
 use crate::run::options::Job;
 use crate::run::result::{Check, Finding, Metric, Outcome, RunResult, Validity, compared};
 use crate::support::{args::caller, screen};
 use crate::workloads::{FindingKind, Role, Rule, entry};
 use causes::retransmissions::count_caused_by_stalls;
-use causes::{Cause, MessageBreakdown};
+use causes::{Cause, MessageBreakdown, Values};
 use logs::Log;
 
 /// The largest recording to analyse for causes, in bytes. At this size, the analysis takes a few
 /// seconds.
 const MAX_EXPLAINED: u64 = 100_000_000;
+
+/// How many bytes of a larger recording serve as the sample for a missed limit.
+const SAMPLE: u64 = MAX_EXPLAINED / 2;
 
 /// A run's result plus an analysis of its recording. Dereferences to the result.
 #[derive(Clone, Debug)]
@@ -39,10 +44,10 @@ pub struct ExplainedRun {
     pub causes: Vec<Cause>,
     /// Where the messages and the time went, a paragraph each, if they are over their limits.
     pub missed_limits: Vec<String>,
-    /// The command that traces the value which `missed_limits` follows.
+    /// The command that traces a value whose latency is typical of a missed limit.
     pub trace_command: Option<String>,
-    /// What the messages between nodes were for. Only set for a user's node or a missed limit, and
-    /// only if values can be recognised in the messages.
+    /// What the messages between nodes were for. Only set if they are over their limit, or if
+    /// values can be recognised in them and the node is a user's or misses a limit.
     pub breakdown: Option<MessageBreakdown>,
     /// The last message that a node got before an uncaught error, by the node's name.
     pub messages_before_crashes: BTreeMap<String, String>,
@@ -108,7 +113,7 @@ impl Deref for ExplainedRun {
 
 impl ExplainedRun {
     /// Analyses the recording in `dir` to find the causes of problems and, for a user's node, the
-    /// message breakdown. Adds a note instead if the recording is too large.
+    /// message breakdown.
     ///
     /// A story's expectations are checked here too, so the result is final from now on.
     pub fn new(mut result: RunResult, dir: &Path) -> ExplainedRun {
@@ -118,7 +123,7 @@ impl ExplainedRun {
         this.log_dir = Some(dir.into());
 
         let command = trace_command(dir);
-        if let Some((late, _)) = this.find_late_value() {
+        if let Some(late) = this.find_late_value() {
             this.trace_command = Some(format!("{command} {}", late.value));
         }
 
@@ -133,9 +138,9 @@ impl ExplainedRun {
     /// - It breaks down the messages between nodes by their purpose.
     /// - It says why a limit was missed.
     ///
-    /// Reading a recording can take seconds, so it is only read if an analysis is needed. A
-    /// recording that is too large gets a note instead. `command` is the shell command that traces
-    /// this run, which the explanations suggest to the user.
+    /// Reading a recording can take seconds, so it is only read if an analysis is needed. If it
+    /// is too large, only a missed limit is explained, from the run's start. `command` is the shell
+    /// command that traces this run, which the explanations suggest to the user.
     fn analyse_recording(&mut self, dir: &Path, command: &str) {
         let needs_stall_count = self.may_stalls_explain_excess_messages();
 
@@ -147,17 +152,22 @@ impl ExplainedRun {
         // A set's items are integers, which can be recognised in the messages of a user's program.
         let can_break_down =
             self.options.nodes.bin.is_some() && entry(self.options.workload).is_set;
-        let needs_breakdown = !self.missed_metrics().is_empty() || can_break_down;
-
-        if !(needs_stall_count || needs_causes || needs_breakdown) {
+        let has_missed_limit = !self.missed_checks().is_empty();
+        if !(needs_stall_count || needs_causes || has_missed_limit || can_break_down) {
             return;
         }
 
-        let Ok(files) = Files::read(dir) else {
+        let Ok(mut files) = Files::read(dir) else {
             return;
         };
         if files.size() > MAX_EXPLAINED {
-            return self.note_oversized_recording(files.size(), command);
+            if needs_causes || !has_missed_limit {
+                self.note_oversized_recording(files.size(), command);
+            }
+            if has_missed_limit && let Some(end) = files.keep_start(SAMPLE) {
+                self.analyse_values(&files.parse(), Some(end));
+            }
+            return;
         }
 
         let run = self.index_recording(&files);
@@ -168,27 +178,43 @@ impl ExplainedRun {
             self.find_causes(&run, command);
             self.find_messages_before_crashes(&run);
         }
-        if needs_breakdown {
-            self.breakdown = MessageBreakdown::new(&run);
+        if has_missed_limit || can_break_down {
+            self.analyse_values(&run, None);
         }
-        self.missed_limits = self.explain_limits(&run);
     }
 
-    /// Says that a recording of `size` bytes was not analysed. Timeouts in a flood of messages
-    /// still get their cause, since the run's counts are enough to show it.
+    /// Breaks down the messages, and explains any missed limit. `sample_end` is where `run` ends,
+    /// if it is only the start of the recording.
+    fn analyse_values(&mut self, run: &Recorded<'_>, sample_end: Option<Instant>) {
+        let values = Values::new(run);
+        let per_op = self.messages_per_op.unwrap_or_default();
+        let round_trip = self.options.network.latency * 2;
+        let breakdown = MessageBreakdown::new(&values, per_op, round_trip);
+
+        let is_over = self
+            .missed_checks()
+            .iter()
+            .any(|it| it.metric == Metric::Messages);
+        self.breakdown = (is_over || breakdown.is_exact()).then_some(breakdown);
+        self.missed_limits = self.explain_limits(&values);
+
+        if let Some(end) = sample_end
+            && let Some(last) = self.missed_limits.last_mut()
+        {
+            *last += &format!(". (Estimated from the first {:.0} s)", end.as_secs_f64());
+        }
+    }
+
+    /// Says that no causes were sought in a recording of `size` bytes. Timeouts in a flood of
+    /// messages still get theirs, since the run's counts are enough to show it.
     fn note_oversized_recording(&mut self, size: u64, command: &str) {
         self.causes = Vec::from_iter(causes::unanalysed_flood(&self.counts, command));
-        let note = format!(
-            "the messages were not analysed, because the recording has {} MB and the limit is \
-             {} MB; use a shorter --time-limit, or {command}",
+        self.result.verdict.notes.push(format!(
+            "the recording has {} MB, and only up to {} MB are searched for causes; {command} \
+             reads all of it",
             size / 1_000_000,
             MAX_EXPLAINED / 1_000_000,
-        );
-        if self.ranking().has_only_limits() {
-            self.missed_limits.push(note);
-        } else {
-            self.result.verdict.notes.push(note);
-        }
+        ));
     }
 
     /// Indexes the recording, and adds the options that the analyses need.

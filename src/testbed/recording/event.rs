@@ -16,6 +16,7 @@
 //! {"t":105210,"event":"send","id":81,"message":{"src":"n3","dest":"n0","body":{...}}}
 //! {"t":205230,"event":"recv","id":81}
 //! {"t":205230,"event":"stale","id":83}
+//! {"t":205230,"event":"dequeue","id":84}
 //! {"t":205230,"event":"drop","id":82,"why":"partition"}
 //! {"t":300000,"event":"cut","kind":"hub","src_dest":[[0,1],[1,0]]}
 //! {"t":900000,"event":"heal"}
@@ -52,6 +53,8 @@ pub enum RunEvent<'a, Payload> {
     Receive { id: u64 },
     /// `seq-kv` served this reply from an old state, in which the key had a different value.
     Stale { id: u64 },
+    /// A client's request was given to its node, after waiting behind another message.
+    Dequeue { id: u64 },
     /// The network or a fault dropped a message.
     Drop { id: u64, why: DropReason },
     /// A partition began. It drops messages between these (source, destination) pairs.
@@ -170,6 +173,7 @@ impl<Payload> RunEvent<'_, Payload> {
             RunEvent::Send { .. } => "send",
             RunEvent::Receive { .. } => "recv",
             RunEvent::Stale { .. } => "stale",
+            RunEvent::Dequeue { .. } => "dequeue",
             RunEvent::Drop { .. } => "drop",
             RunEvent::Cut { .. } => "cut",
             RunEvent::Heal => "heal",
@@ -223,7 +227,9 @@ impl RunEvent<'_, &[u8]> {
                 object.int("id", *id as i64);
                 object.field("message").extend_from_slice(message);
             }
-            RunEvent::Receive { id } | RunEvent::Stale { id } => object.int("id", *id as i64),
+            RunEvent::Receive { id } | RunEvent::Stale { id } | RunEvent::Dequeue { id } => {
+                object.int("id", *id as i64)
+            }
             RunEvent::Drop { id, why } => {
                 object.int("id", *id as i64);
                 object.word("why", why.name());
@@ -294,6 +300,7 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
             },
             "recv" => RunEvent::Receive { id: count("id")? },
             "stale" => RunEvent::Stale { id: count("id")? },
+            "dequeue" => RunEvent::Dequeue { id: count("id")? },
             "drop" => RunEvent::Drop {
                 id: count("id")?,
                 why: DropReason::from_name(text("why")?)?,

@@ -82,6 +82,14 @@ impl Stream {
         self.length
     }
 
+    /// Ignores the file from the first line that is at least as late as `end`.
+    pub fn end_before(&mut self, end: Instant) {
+        let mut lines = self.lines(0).map_while(Result::ok);
+        let first_ignored = lines.find(|line| line.time() >= Some(end));
+        drop(lines);
+        self.length = first_ignored.map_or(self.length, |line| line.span.offset);
+    }
+
     /// The raw lines from `offset` onwards. Reports embed them verbatim.
     pub fn lines(&self, mut offset: u64) -> impl Iterator<Item = io::Result<Line>> {
         let (file, remaining) = (&self.file, self.length.saturating_sub(offset));

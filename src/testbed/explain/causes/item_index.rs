@@ -62,14 +62,6 @@ impl ItemIndex {
         self.segments_of(item)
             .any(|segment| segment.binary_search(&(message as u32)).is_ok())
     }
-
-    /// The messages that carry any item, unordered and possibly with duplicates.
-    pub fn messages(&self) -> impl Iterator<Item = usize> {
-        self.segments
-            .iter()
-            .flatten()
-            .map(|&message| message as usize)
-    }
 }
 
 #[cfg(test)]
@@ -103,6 +95,6 @@ mod tests {
     fn a_full_state_message_takes_logarithmic_space() {
         let mut index = ItemIndex::new(10_000);
         index.insert(0..9_999, 7);
-        assert!(index.messages().count() <= 2 * 14);
+        assert!(index.segments.iter().flatten().count() <= 2 * 14);
     }
 }

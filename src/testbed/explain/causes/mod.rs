@@ -43,7 +43,8 @@ mod operation;
 pub mod replay;
 mod set;
 pub use set::breakdown::MessageBreakdown;
-pub use set::{flights, journey, retransmissions, wire};
+pub use set::journey::TypicalJourney;
+pub use set::{Values, flights, retransmissions, wire};
 #[cfg(test)]
 pub mod tests;
 mod text;

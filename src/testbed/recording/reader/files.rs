@@ -49,6 +49,16 @@ impl Files {
         self.messages.size() + self.history.size()
     }
 
+    /// Ignores all but the start of the run, as far as about `bytes` of its messages go. Returns
+    /// when that part ends, or `None` if it is the whole run.
+    pub fn keep_start(&mut self, bytes: u64) -> Option<Instant> {
+        // The first line from there is only the rest of one.
+        let end = self.messages.lines(bytes).nth(1)?.ok()?.time()?;
+        self.messages.end_before(end);
+        self.history.end_before(end);
+        Some(end)
+    }
+
     /// When the story began; zero if the run is not a story.
     fn find_begin(&self) -> Instant {
         let is_begin = |json: Json<'_>| RunEvent::decode(&json) == Some(RunEvent::Begin);

@@ -87,6 +87,11 @@ impl<'a> Recorded<'a> {
                         self.messages[index].is_stale = true;
                     }
                 }
+                RunEvent::Dequeue { id } => {
+                    if let Some(&index) = index_by_id.get(&id) {
+                        self.messages[index].dequeued = Some(now);
+                    }
+                }
                 RunEvent::Drop { id, why } => {
                     if let Some(&index) = index_by_id.get(&id) {
                         self.messages[index].dropped = Some((now, why));
@@ -127,6 +132,7 @@ impl<'a> Recorded<'a> {
             body: bodies.create(body, is_for_service, span),
             sent: now,
             arrived: None,
+            dequeued: None,
             dropped: None,
             is_stale: false,
         };

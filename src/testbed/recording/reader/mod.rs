@@ -96,6 +96,8 @@ pub struct Message<'a> {
     pub sent: Mark,
     /// When it first arrived. Client messages arrive instantly.
     pub arrived: Option<Mark>,
+    /// When the node was given this request from a client, if it had to wait in the testbed.
+    pub dequeued: Option<Mark>,
     /// When and why the network dropped it.
     pub dropped: Option<(Mark, DropReason)>,
     /// Whether it is a stale reply from `seq-kv`.
@@ -197,6 +199,13 @@ impl Message<'_> {
         }
     }
 
+    /// Whether it replies to another message.
+    pub fn is_reply(&self) -> bool {
+        // Go writes an `in_reply_to` of 0 for none.
+        let has_request = |id: &Json<'_>| id.as_int() != Some(0);
+        self.body.get("in_reply_to").is_some_and(has_request) || self.kind().ends_with("_ok")
+    }
+
     /// Whether neither end is a client.
     pub fn is_between_servers(&self) -> bool {
         let is_client = |party| matches!(party, Party::Client(_));
@@ -216,6 +225,13 @@ impl<'a> Recorded<'a> {
     /// The messages sent after `at`.
     pub fn messages_after(&self, at: Mark) -> &[Message<'a>] {
         &self.messages[self.messages.partition_point(|message| message.sent <= at)..]
+    }
+
+    /// When a node was given the request that a client `sent`.
+    pub fn given_at(&self, sent: Mark) -> Mark {
+        let position = self.messages.binary_search_by_key(&sent, |it| it.sent);
+        let request = position.ok().map(|index| &self.messages[index]);
+        request.and_then(|it| it.dequeued).unwrap_or(sent)
     }
 
     /// Whether any node sent a message to a node or service.

@@ -7,7 +7,8 @@
 
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
-use crate::run::result::{Outcome, Ranked};
+use crate::run::options::Job;
+use crate::run::result::{Check, Outcome, Ranked, Source, deciding, describe_excesses, limits};
 use crate::workloads::FindingKind;
 
 /// A sentence that says why the run did not pass.
@@ -71,8 +72,8 @@ impl ExplainedRun {
         self.has_cause(kind) || (kind.may_be_slowness() && !self.causes.is_empty())
     }
 
-    /// The run's reasons, most important first. Each finding becomes a reason in its own words.
-    /// Causes then change the list in three ways:
+    /// The run's reasons, most important first. Each finding becomes a reason in its own words,
+    /// except that missed limits share one. Causes then change the list in three ways:
     ///
     /// 1. A reason that only says which items failed is marked as superseded if a cause explains
     ///    such items. The report usually leaves a superseded reason out.
@@ -87,7 +88,8 @@ impl ExplainedRun {
             cause: None,
         };
         let findings = self.ranking().findings;
-        let mut reasons: Vec<Reason> = findings.into_iter().map(to_reason).collect();
+        let mut reasons: Vec<Reason> = findings.iter().cloned().map(to_reason).collect();
+        self.merge_missed_limits(&findings, &mut reasons);
 
         for (index, cause) in self.causes.iter().enumerate() {
             if cause.is_about_input() {
@@ -104,6 +106,45 @@ impl ExplainedRun {
 
         self.lead_with_broken_rule(&mut reasons);
         reasons
+    }
+
+    /// Merges the reasons for the challenges' limits into one. There is a reason for each finding.
+    fn merge_missed_limits(&self, findings: &[Ranked], reasons: &mut Vec<Reason>) {
+        // `challenges` puts the challenge's name before each reason anyway.
+        if matches!(self.options.job, Job::Challenge(_)) {
+            return;
+        }
+
+        let failed: Vec<Check> = findings.iter().filter_map(find_failed_limit).collect();
+        let is_merged = |index: &usize| find_failed_limit(&findings[*index]).is_some();
+        let merged: Vec<usize> = (0..findings.len()).filter(is_merged).collect();
+        if let Some((&first, others)) = merged.split_first() {
+            reasons[first].text = self.describe_challenges(&failed);
+            for &index in others.iter().rev() {
+                reasons.remove(index);
+            }
+        }
+    }
+
+    /// Says which challenges the run meets, and how it misses the others: "meets 3d; misses 3e:
+    /// 23.34 messages per operation, over the limit of 20". `failed` has the checks that fail it.
+    fn describe_challenges(&self, failed: &[Check]) -> String {
+        let mut parts = Vec::new();
+        for challenge in limits(&self.options) {
+            if self.outcome_of_challenge(challenge) == Outcome::Pass {
+                parts.push(format!("meets {}", challenge.name));
+            }
+        }
+
+        for challenge in deciding(&self.options) {
+            let mut checks = self.check_limits(&[*challenge]);
+            checks.retain(|check| check.outcome == Outcome::Fail || failed.contains(check));
+            if !checks.is_empty() {
+                let excesses = describe_excesses(&checks);
+                parts.push(format!("misses {}: {excesses}", challenge.name));
+            }
+        }
+        parts.join("; ")
     }
 
     /// Finds the first cause that names a checker's rule that the nodes broke. Inserts a reason
@@ -137,6 +178,14 @@ impl ExplainedRun {
         }
         reasons.insert(first_of_kind.min(reasons.len()), lead);
     }
+}
+
+/// The check, if this finding is that the run fails on one of a challenge's limits.
+fn find_failed_limit(ranked: &Ranked) -> Option<Check> {
+    let Source::Limit(check) = ranked.finding.source else {
+        return None;
+    };
+    (ranked.outcome == Outcome::Fail && !check.metric.is_target()).then_some(check)
 }
 
 /// Replaces the reasons of a cause's kind with `text`, its one sentence about them all. `index` is

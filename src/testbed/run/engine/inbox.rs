@@ -6,16 +6,26 @@
 //! accepted, which makes stable latencies shorter than if each message were delayed independently.
 //! With a busy hub at the challenges' latency, the median drops by tens of milliseconds.
 
+use std::time::Duration;
+
 use super::Engine;
 use super::events::{Origin, Packet, Queued};
 use crate::nodes::queue::Queue;
+use crate::recording::event::RunEvent;
 use crate::support::failure::Failure;
 use hubcast::time::Instant;
 
+/// A request that waits for less than this counts as delivered at once.
+const MIN_RECORDED_WAIT: Duration = Duration::from_millis(1);
+
 #[derive(Clone, Debug)]
 pub enum Arrival {
-    /// A message from a client.
-    Request(Vec<u8>),
+    /// A message from a client, with its `id` in the recording.
+    Request {
+        id: u64,
+        sent: Instant,
+        line: Vec<u8>,
+    },
     /// A message from another node or a service.
     Packet(Packet),
 }
@@ -61,7 +71,12 @@ impl Engine<'_> {
     /// Wakes the inbox's thread, which delivers its message.
     pub(super) fn wake_inbox(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
         match self.transport.inboxes[server].next.take() {
-            Some(Arrival::Request(line)) => self.deliver_line(now, server, Origin::Client, line)?,
+            Some(Arrival::Request { id, sent, line }) => {
+                if now - sent >= MIN_RECORDED_WAIT {
+                    self.recording.record(now, RunEvent::Dequeue { id })?;
+                }
+                self.deliver_line(now, server, Origin::Client, line)?;
+            }
             Some(Arrival::Packet(packet)) => self.handle_arrival(now, packet)?,
             None => {}
         }

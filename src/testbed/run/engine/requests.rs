@@ -234,7 +234,12 @@ impl Engine<'_> {
 
         // In Maelstrom it is due at once too, but may be stuck in the node's inbox for a while.
         if self.options.has_quirks() {
-            return self.put_in_inbox(now, node, now, Arrival::Request(line));
+            let request = Arrival::Request {
+                id,
+                sent: now,
+                line,
+            };
+            return self.put_in_inbox(now, node, now, request);
         }
         self.deliver_line(now, node, Origin::Client, line)
     }

@@ -3,7 +3,7 @@
 use super::ranking::{Finding, Source};
 use super::{Check, Counts, KindCounts, Metric, Outcome, RunResult, Validity};
 use crate::run::options::{Job, Options};
-use crate::support::words::{millis, percent};
+use crate::support::words::{list, millis, percent};
 use crate::workloads::{FindingKind, Problems, Role, Rule, Verdict, entry};
 
 impl RunResult {
@@ -103,15 +103,7 @@ impl RunResult {
             measured, limit, ..
         } = check;
         let text = match check.metric {
-            Metric::Messages => {
-                format!("{measured:.2} messages per operation, over the limit of {limit}")
-            }
-            Metric::Median => {
-                format!("median latency of {measured} ms, over the limit of {limit} ms")
-            }
-            Metric::Maximum => {
-                format!("maximum latency of {measured} ms, over the limit of {limit} ms")
-            }
+            Metric::Messages | Metric::Median | Metric::Maximum => describe_excesses(&[check]),
             Metric::Target => {
                 let target = self.describe_target(limit);
                 format!("a value took {measured} ms, over the latency target of {target}")
@@ -142,6 +134,23 @@ impl RunResult {
             _ => format!("{limit} ms"),
         }
     }
+}
+
+/// Sets measurements beside a challenge's limits: "54.47 messages per operation and median latency
+/// of 452 ms, over the limits of 30 and 400 ms".
+pub fn describe_excesses(checks: &[Check]) -> String {
+    let measured = checks.iter().map(|check| match check.metric {
+        Metric::Messages => format!("{:.2} messages per operation", check.measured),
+        Metric::Median => format!("median latency of {} ms", check.measured),
+        _ => format!("maximum latency of {} ms", check.measured),
+    });
+    let limits = checks.iter().map(|check| match check.metric {
+        Metric::Messages => check.limit.to_string(),
+        _ => format!("{} ms", check.limit),
+    });
+
+    let noun = if checks.len() == 1 { "limit" } else { "limits" };
+    format!("{}, over the {noun} of {}", list(measured), list(limits))
 }
 
 /// Lists why a run is invalid, with the likely causes first. Empty if it is valid.

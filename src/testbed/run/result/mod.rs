@@ -22,7 +22,7 @@ use super::options::{Job, Options};
 use crate::workloads::{FindingKind, ProblemGroup, Role, Rule, Verdict, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts, Timeout};
-pub use findings::{find_silence, find_unusable_replies};
+pub use findings::{describe_excesses, find_silence, find_unusable_replies};
 pub use outcome::{Check, Metric, Outcome};
 pub use ranking::{Finding, Ranked, Ranking, Source};
 pub use stalls::Delays;

@@ -86,7 +86,17 @@ impl Check {
 impl RunResult {
     /// The findings that decide the run.
     pub fn ranking(&self) -> Ranking {
-        Ranking::new(self.findings(), &self.delays())
+        let mut ranking = Ranking::new(self.findings(), &self.delays());
+        if self.is_overloaded() {
+            ranking.lead_with_messages();
+        }
+        ranking
+    }
+
+    /// Whether the nodes filled the CPUs, or wrote more than the testbed could read.
+    pub fn is_overloaded(&self) -> bool {
+        let cpu = self.counts.cpu.as_ref();
+        cpu.is_some_and(|cpu| cpu.is_bottleneck()) || !self.counts.backlogs.is_empty()
     }
 
     /// The run's verdict.

@@ -5,6 +5,7 @@
 //!    the run's [stalls](Delays) explain it. Then it is `INCONCLUSIVE`. Stalls explain nothing that
 //!    a [bug in the same run](FindingKind::causes_absences) explains too.
 //! 2. The worst finding is the verdict, and leads. Ties go by [kind](FindingKind), then by time.
+//!    But on a machine that the nodes overload, too many messages go before what slowness can cause.
 //! 3. A *warning* fails no run. But if replies or data are missing, it counts like any other
 //!    finding, because it may be the reason.
 //! 4. Only a run that has lost nothing and got nothing wrong is ever repeated.
@@ -155,6 +156,15 @@ impl Ranking {
             delays,
             has_bug,
         }
+    }
+
+    /// Moves a failure for too many messages ahead of the findings that slowness can cause.
+    pub(super) fn lead_with_messages(&mut self) {
+        self.findings.sort_by_key(|it| {
+            let kind = it.finding.kind;
+            let is_consequence = kind.may_be_slowness() && kind != FindingKind::TooManyMessages;
+            (it.outcome == Outcome::Inconclusive, is_consequence)
+        });
     }
 
     /// Ranks the `failure` that ended a run early.

@@ -9,6 +9,7 @@
 
 mod deadline;
 mod failover;
+mod limits;
 mod outages;
 mod partitions;
 mod reference;

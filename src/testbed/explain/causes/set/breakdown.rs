@@ -2,234 +2,328 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::time::Duration;
 
 use hubcast::json::Json;
 
 use super::Values;
-use crate::recording::reader::Recorded;
-use crate::support::words::join;
+use super::retransmissions::find_origins_of_values;
+use crate::recording::reader::Message;
+use crate::support::words::{duration, join, plural};
+use crate::workloads::quantile;
 
 /// The maximum number of message types to name.
 const MAX_KINDS: usize = 2;
 
-/// Messages count as batches from this many new values on average, which rounds to 1.1.
-const MIN_BATCH_SIZE: f64 = 1.05;
+/// A purpose deserves a further remark if it has this share of all messages.
+const MIN_NOTABLE_SHARE: f64 = 0.1;
 
-/// What a run's inter-server messages were for.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// What a message between servers was for. The three after `New` are *redundant*: the receiver
+/// already had all their values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Purpose {
+    /// It was the first to bring some value to its receiver.
+    New,
+    /// Its sender had got all its values from its receiver.
+    Back,
+    /// Its sender had already sent all its values to its receiver.
+    Repeat,
+    /// Its values had reached its receiver by another route.
+    Detour,
+    /// It had values, but the network dropped it.
+    Dropped,
+    Reply,
+    /// It had no value that the testbed recognises.
+    Other,
+}
+
+/// What one message carried.
+#[derive(Clone, Copy, Default)]
+struct Cargo {
+    values: usize,
+    /// How many of them were new to its receiver.
+    new: usize,
+    /// How many of them its sender had got from its receiver.
+    returned: usize,
+}
+
+/// What a run's messages between servers were for.
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct MessageBreakdown {
+    /// The run's messages per operation, which the purposes share.
+    per_op: f64,
+    counts: BTreeMap<Purpose, usize>,
+    /// The messages of [`Purpose::Other`], by type.
+    others: BTreeMap<String, usize>,
     /// The number of values that clients sent.
     values: usize,
-    /// Messages that delivered a new value.
-    useful: usize,
-    /// How many new values those messages delivered.
-    deliveries: usize,
-    /// Messages whose values the receiver already had.
-    redundant: usize,
-    /// Dropped messages that carried values.
-    dropped: usize,
-    /// Replies without values.
-    replies: usize,
-    /// All others, by type.
-    others: BTreeMap<String, usize>,
-    /// The redundant messages per value that flooding would send due to cycles in the topology.
-    flooding_waste: usize,
+    /// How many values the average message with values had, and how many of them were new.
+    mean_values: f64,
+    mean_new: f64,
+    /// How many nodes the average node sent values to.
+    mean_peers: f64,
+    /// The median time from a message to its first repeat.
+    repeat_delay: Duration,
+    round_trip: Duration,
+    /// Whether every value in a final read arrived in a message that the testbed understands.
+    is_exact: bool,
 }
 
 impl MessageBreakdown {
-    /// Counts the messages between the servers of a `broadcast` or `g-set` run by purpose. A
-    /// message with values is useful, dropped or redundant. A message without values is a reply, or
-    /// else is counted by its type.
-    ///
-    /// The testbed has to infer which messages carry values. Returns `None` if it finds no such
-    /// message, or if a node's final read has a value that neither they nor a client delivered.
-    pub fn new(run: &Recorded<'_>) -> Option<MessageBreakdown> {
-        let values = Values::new(run);
-        // The indices of the messages that carry at least one value.
-        let carriers: BTreeSet<usize> = values.carriers.by_item.messages().collect();
-        if carriers.is_empty() || values.carriers.unexplained > 0 {
-            return None;
-        }
-
-        // A message is useful if it was the first to bring some value to its receiver.
-        let deliveries: Vec<usize> = values
-            .spreads()
-            .flat_map(|spread| spread.arrivals.into_values())
-            .filter_map(|arrival| arrival.message)
-            .collect();
-        let first_deliveries = BTreeSet::from_iter(deliveries.iter().copied());
+    /// Counts the messages of a `broadcast` or `g-set` run by purpose. The run has `per_op` messages
+    /// per operation, on a network with this `round_trip`.
+    pub fn new(values: &Values<'_>, per_op: f64, round_trip: Duration) -> MessageBreakdown {
+        let run = values.run;
+        let cargoes = list_cargoes(values);
+        let mut originals = find_origins_of_values(values);
+        originals.retain(|index, original| index != original);
 
         let mut breakdown = MessageBreakdown {
+            per_op,
             values: values.items.len(),
-            deliveries: deliveries.len(),
-            flooding_waste: count_flooding_waste(&values),
+            mean_values: mean_of(&cargoes, |cargo| cargo.values),
+            mean_new: mean_of(&cargoes, |cargo| cargo.new),
+            mean_peers: values.links.len() as f64 / run.nodes.len().max(1) as f64,
+            repeat_delay: find_repeat_delay(&run.messages, &originals),
+            round_trip,
+            is_exact: values.are_recognised(),
             ..MessageBreakdown::default()
         };
-        let messages = run.messages.iter().enumerate();
-        for (index, message) in messages.filter(|(_, each)| each.is_between_servers()) {
-            if first_deliveries.contains(&index) {
-                breakdown.useful += 1;
-            } else if carriers.contains(&index) && message.dropped.is_some() {
-                breakdown.dropped += 1;
-            } else if carriers.contains(&index) {
-                breakdown.redundant += 1;
-            } else if message.body.get("in_reply_to").is_some() || message.kind().ends_with("_ok") {
-                breakdown.replies += 1;
-            } else {
-                // Hubcast's own node sends an acknowledgement as a `delta` message without values.
-                let is_ack = message.kind() == "delta" && message.body.get("ack").is_some();
-                let kind = if is_ack { "ack" } else { message.kind() };
-                *breakdown.others.entry(kind.into()).or_default() += 1;
+        for (index, message) in run.messages.iter().enumerate() {
+            if message.is_between_servers() {
+                let is_repeat = originals.contains_key(&index);
+                breakdown.add(message, find_purpose(message, cargoes[index], is_repeat));
             }
         }
-        Some(breakdown)
+        breakdown
     }
 
-    /// Each purpose's messages per value, in tenths, and the words for it.
-    fn list_purposes(&self) -> [(usize, String); 5] {
-        // Only blame the topology if its cycles account for all the redundant messages.
-        let cycles = if self.redundant <= self.flooding_waste * self.values {
-            " (the topology has cycles)"
+    fn add(&mut self, message: &Message<'_>, purpose: Purpose) {
+        *self.counts.entry(purpose).or_default() += 1;
+        if purpose == Purpose::Other {
+            // Hubcast's own node sends an acknowledgement as a `delta` message without values.
+            let is_ack = message.kind() == "delta" && message.body.get("ack").is_some();
+            let kind = if is_ack { "ack" } else { message.kind() };
+            *self.others.entry(kind.into()).or_default() += 1;
+        }
+    }
+
+    /// Whether the testbed has found all the values in the messages.
+    pub fn is_exact(&self) -> bool {
+        self.is_exact
+    }
+
+    /// Whether many messages were wasted because values had several routes.
+    pub fn has_detours(&self) -> bool {
+        self.is_notable(Purpose::Detour)
+    }
+
+    fn count(&self, purposes: &[Purpose]) -> usize {
+        purposes.iter().filter_map(|it| self.counts.get(it)).sum()
+    }
+
+    fn is_notable(&self, purpose: Purpose) -> bool {
+        let total: usize = self.counts.values().sum();
+        self.count(&[purpose]) as f64 >= total as f64 * MIN_NOTABLE_SHARE
+    }
+
+    /// What the messages of one purpose did, to follow their number.
+    fn describe(&self, purpose: Purpose) -> String {
+        match purpose {
+            Purpose::New => "delivered a new value".into(),
+            Purpose::Back => "sent values straight back to their sender".into(),
+            Purpose::Repeat if self.is_notable(purpose) => format!(
+                "repeated an earlier message, typically after {} (a round trip takes {})",
+                duration(self.repeat_delay),
+                duration(self.round_trip)
+            ),
+            Purpose::Repeat => "repeated an earlier message".into(),
+            Purpose::Detour => "were redundant, as another route was faster".into(),
+            Purpose::Dropped => "were dropped".into(),
+            Purpose::Reply => "were replies".into(),
+            Purpose::Other => {
+                let mut others = Vec::from_iter(&self.others);
+                others.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+                let kinds = join(others.iter().take(MAX_KINDS).map(|(kind, _)| kind), " and ");
+                if self.is_exact {
+                    format!("carried no value ({kinds})")
+                } else {
+                    format!("had no value that the testbed can read ({kinds})")
+                }
+            }
+        }
+    }
+
+    /// Says to how many nodes a node sent values, and how many went into one message.
+    fn describe_messages(&self) -> String {
+        let peers = plural(self.mean_peers.round() as usize, "other");
+        let cargo = if self.mean_values < 1.05 {
+            "one per message".into()
         } else {
-            ""
+            let (values, new) = (self.mean_values, self.mean_new);
+            format!("{values:.1} per message, of which {new:.1} were new")
         };
-
-        // A batch counts in part for each of its values.
-        let batch_size = self.deliveries as f64 / self.useful.max(1) as f64;
-        let batches = if batch_size >= MIN_BATCH_SIZE {
-            format!(" (its share of batches of {batch_size:.1} values)")
-        } else {
-            String::new()
-        };
-
-        let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
-        others.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
-        let kinds = join(others.iter().take(MAX_KINDS).map(|(kind, _)| kind), " and ");
-
-        let rest = self.others.values().sum();
-        let counts = [
-            self.useful,
-            self.redundant,
-            self.dropped,
-            self.replies,
-            rest,
-        ];
-        let [useful, redundant, dropped, replies, rest] = apportion_tenths(counts, self.values);
-        let were = |tenths| if tenths == 10 { "was" } else { "were" };
-        let noun = if replies == 10 { "a reply" } else { "replies" };
-        [
-            (useful, format!("delivered it{batches}")),
-            (redundant, format!("{} redundant{cycles}", were(redundant))),
-            (dropped, format!("{} dropped", were(dropped))),
-            (replies, format!("{} {noun}", were(replies))),
-            (rest, format!("carried no value ({kinds})")),
-        ]
+        format!("On average, a node sent values to {peers}, {cargo}")
     }
 
     /// The `results.json` entry: the summary sentence and the message count for each purpose.
     pub fn to_json(&self) -> Json<'static> {
-        let count = |name: &'static str, count: usize| (name.into(), Json::Int(count as i64));
+        let field = |name: &'static str, count: usize| (name.into(), Json::Int(count as i64));
+        let redundant = [Purpose::Back, Purpose::Repeat, Purpose::Detour];
         Json::Object(vec![
             ("text".into(), Json::String(self.to_string().into())),
-            count("values", self.values),
-            count("news", self.useful),
-            count("repeats", self.redundant),
-            count("lost", self.dropped),
-            count("answers", self.replies),
-            count("others", self.others.values().sum()),
+            field("values", self.values),
+            field("news", self.count(&[Purpose::New])),
+            field("repeats", self.count(&redundant)),
+            field("lost", self.count(&[Purpose::Dropped])),
+            field("answers", self.count(&[Purpose::Reply])),
+            field("others", self.count(&[Purpose::Other])),
         ])
     }
 }
 
-/// If the nodes follow their topology, flooding wastes a message in each direction on every edge
-/// outside a spanning tree, which has `nodes - 1` edges.
-fn count_flooding_waste(values: &Values<'_>) -> usize {
-    let run = values.run;
-    let links: BTreeSet<(usize, usize)> = values
-        .links
-        .iter()
-        .map(|&(a, b)| (a.min(b), a.max(b)))
-        .collect();
-    let request = run.messages.iter().find(|each| each.kind() == "topology");
-    let topology = request.and_then(|request| request.body.get("topology"));
-    let is_edge = |(one, other): &(usize, usize)| {
-        let neighbours = topology.and_then(|all| all.get(&run.nodes[*one])?.as_array());
-        let name = Some(run.nodes[*other].as_str());
-        neighbours.is_some_and(|all| all.iter().any(|each| each.as_str() == name))
-    };
-    if !links.iter().all(is_edge) {
-        return 0;
+/// What each of the run's messages carried.
+fn list_cargoes(values: &Values<'_>) -> Vec<Cargo> {
+    let messages = &values.run.messages;
+    let mut cargoes = vec![Cargo::default(); messages.len()];
+
+    for spread in values.spreads() {
+        let first_deliveries = BTreeSet::from_iter(spread.first_deliveries());
+        let links = first_deliveries
+            .iter()
+            .filter_map(|it| messages[*it].link());
+        let ways_back = BTreeSet::from_iter(links.map(|(src, dest)| Some((dest, src))));
+
+        for &index in &spread.carriers {
+            let cargo = &mut cargoes[index];
+            cargo.values += 1;
+            cargo.new += usize::from(first_deliveries.contains(&index));
+            cargo.returned += usize::from(ways_back.contains(&messages[index].link()));
+        }
     }
-    let extra_edges = (links.len() + 1).saturating_sub(run.nodes.len());
-    2 * extra_edges
+    cargoes
+}
+
+/// The mean of a count over the messages that had values.
+fn mean_of(cargoes: &[Cargo], count: fn(&Cargo) -> usize) -> f64 {
+    let carriers = cargoes.iter().filter(|cargo| cargo.values > 0).count();
+    let total: usize = cargoes.iter().map(count).sum();
+    total as f64 / carriers.max(1) as f64
+}
+
+fn find_purpose(message: &Message<'_>, cargo: Cargo, is_repeat: bool) -> Purpose {
+    if cargo.new > 0 {
+        Purpose::New
+    } else if cargo.values > 0 && message.dropped.is_some() {
+        Purpose::Dropped
+    } else if message.is_reply() {
+        Purpose::Reply
+    } else if cargo.values == 0 {
+        Purpose::Other
+    } else if is_repeat {
+        Purpose::Repeat
+    } else if cargo.returned == cargo.values {
+        Purpose::Back
+    } else {
+        Purpose::Detour
+    }
+}
+
+/// The median time from a message to its first repeat. `originals` maps each repeat to that message.
+fn find_repeat_delay(messages: &[Message<'_>], originals: &BTreeMap<usize, usize>) -> Duration {
+    let mut first_delays = BTreeMap::new();
+    for (&repeat, &original) in originals {
+        let delay = messages[repeat].sent.time - messages[original].sent.time;
+        first_delays.entry(original).or_insert(delay);
+    }
+
+    let mut delays = Vec::from_iter(first_delays.into_values());
+    delays.sort();
+    quantile(&delays, 0.5).unwrap_or_default()
 }
 
 impl fmt::Display for MessageBreakdown {
-    /// Describes the cost per value, without a trailing full stop: "each value costs 8 messages: 4
-    /// delivered it, 4 were replies".
+    /// Shares out the messages per operation, without a final full stop: "of the 24.00 messages per
+    /// operation, 12.00 delivered a new value, 12.00 were replies".
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let purposes = self.list_purposes();
-        let tenths: usize = purposes.iter().map(|(tenths, _)| tenths).sum();
+        let total: usize = self.counts.values().sum();
+        let hundredths_of = |count: usize| {
+            let share = count as f64 / total as f64;
+            (share * self.per_op * 100.0).round()
+        };
 
-        let decimal = |tenths: usize| tenths as f64 / 10.0;
-        let parts = purposes
-            .into_iter()
-            .filter(|(tenths, _)| *tenths > 0)
-            .map(|(tenths, purpose)| format!("{} {purpose}", decimal(tenths)));
-        let parts = join(parts, ", ");
+        // Rounding the running sum, and not each share, makes the shares add up to their total.
+        let mut parts = Vec::new();
+        let mut sum = 0;
+        for (&purpose, count) in &self.counts {
+            let hundredths = hundredths_of(sum + count) - hundredths_of(sum);
+            sum += count;
+            if hundredths > 0.0 {
+                let figure = hundredths / 100.0;
+                parts.push(format!("{figure:.2} {}", self.describe(purpose)));
+            }
+        }
 
-        let messages = if tenths == 10 { "message" } else { "messages" };
-        let total = decimal(tenths);
-        write!(f, "each value costs {total} {messages}: {parts}")
+        let (per_op, parts) = (self.per_op, join(parts, ", "));
+        write!(f, "of the {per_op:.2} messages per operation, {parts}")?;
+        if self.mean_values > 0.0 {
+            write!(f, ". {}", self.describe_messages())?;
+        }
+        Ok(())
     }
-}
-
-/// Each of the `counts` per value, in tenths. Rounding the running sum, and not each share, makes
-/// the shares add up to their rounded total.
-fn apportion_tenths<const N: usize>(counts: [usize; N], values: usize) -> [usize; N] {
-    let round = |count: usize| (count as f64 * 10.0 / values.max(1) as f64).round() as usize;
-    let mut sum = 0;
-    counts.map(|count| {
-        let before = round(sum);
-        sum += count;
-        round(sum) - before
-    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::explain::causes::tests::files;
+    use crate::test_text::Text;
+
+    /// The breakdown of a run in which n0 gets the values 5 and 6, and all nodes return them.
+    fn describe(messages: &str, per_op: f64) -> String {
+        let files = files(&format!(
+            "100 c0 n0 broadcast 5\n110 c0 n0 broadcast 6\n{messages}
+            900 c1 n1 read [[5,6]]\n900 c2 n2 read [[5,6]]"
+        ));
+        let run = files.parse();
+        MessageBreakdown::new(&Values::new(&run), per_op, Duration::from_millis(40)).to_string()
+    }
+
+    const BATCHES: &str = r#"200 n0 n1 {"type":"copy","msg_id":1,"values":[5,6]}
+        200 n0 n2 {"type":"copy","values":[5,6]}"#;
 
     #[test]
-    fn a_batch_is_shared_between_its_values() {
-        let files = crate::explain::causes::tests::files(
-            r#"100 c0 n0 broadcast 5
-            110 c0 n0 broadcast 6
-            200 n0 n1 {"type":"copy","values":[5,6]}
-            900 c1 n1 read [[5,6]]"#,
-        );
+    fn each_message_has_one_purpose() {
+        let waste = r#"230 n1 n0 {"type":"copy","values":[5,6]}
+            230 n1 n2 {"type":"copy","values":[5,6]}
+            230 n1 n0 {"type":"copy_ok","in_reply_to":1}
+            230 n2 n0 {"type":"ping"}
+            250 n0 n2 {"type":"copy","values":[5,6]}"#;
         assert_eq!(
-            MessageBreakdown::new(&files.parse()).unwrap().to_string(),
-            "each value costs 0.5 messages: 0.5 delivered it (its share of batches of 2.0 values)"
+            describe(&format!("{BATCHES}\n{waste}"), 7.0),
+            "of the 7.00 messages per operation, 2.00 delivered a new value, 1.00 sent values \
+             straight back to their sender, 1.00 repeated an earlier message, typically after 50 \
+             ms (a round trip takes 40 ms), 1.00 were redundant, as another route was faster, 1.00 \
+             were replies, 1.00 carried no value (ping). On average, a node sent values to 1 \
+             other, 2.0 per message, of which 0.8 were new"
         );
     }
 
     #[test]
-    fn one_message_is_singular() {
-        let files = crate::explain::causes::tests::files(
-            r#"100 c0 n0 broadcast 5
-            200 n0 n1 {"type":"copy","values":[5]}
-            400 n0 n1 {"type":"copy","values":[5]}
-            900 c1 n1 read [[5,5]]"#,
-        );
-        assert_eq!(
-            MessageBreakdown::new(&files.parse()).unwrap().to_string(),
-            "each value costs 2 messages: 1 delivered it, 1 was redundant"
-        );
+    fn rounded_shares_add_up_to_the_runs_figure() {
+        let others = r#"230 n1 n0 {"type":"copy_ok"}
+            230 n2 n0 {"type":"copy_ok"}
+            230 n1 n0 {"type":"ping"}
+            230 n2 n0 {"type":"ping"}"#;
+        let text = describe(&format!("{BATCHES}\n{others}"), 1.0);
+        text.assert_contains_all(&["0.33 delivered", "0.34 were replies", "0.33 carried"]);
     }
 
     #[test]
-    fn rounded_shares_add_up_to_their_total() {
-        assert_eq!(apportion_tenths([72, 1, 1, 1, 0], 3), [240, 3, 4, 3, 0]);
+    fn messages_in_an_unknown_encoding_are_counted_by_type() {
+        assert_eq!(
+            describe(r#"200 n0 n1 {"type":"copy","data":"YWJj"}"#, 0.25),
+            "of the 0.25 messages per operation, 0.25 had no value that the testbed can read (copy)"
+        );
     }
 }

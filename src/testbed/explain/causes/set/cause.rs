@@ -15,7 +15,7 @@ use super::{Arrival, Spread, conclude};
 use crate::explain::causes::Explanation;
 use crate::explain::causes::timeline::{Focus, shorten_json};
 use crate::recording::reader::{Message, Party, Unread, content};
-use crate::support::words::{article, list, name_some, seconds, times};
+use crate::support::words::{article, duration, list, name_some, seconds, times};
 use crate::workloads::Mark;
 
 /// How far a value got towards a node that is missing it. The most informative case comes first.
@@ -338,6 +338,23 @@ impl<'a> Spread<'a> {
             };
         };
 
+        // The value may just have been further back in the peer's queue.
+        let (name, at) = (self.name(peer), seconds(arrival.at.time));
+        let lead = |failure, text| Lead {
+            progress: Progress::AtPeer,
+            at: arrival.at.time,
+            explanation: conclude(Some(failure), text, &[peer]),
+        };
+        let end = self.last_reads[&node].begun;
+        if let Some(last) = self.values.find_backlog_at(peer, end) {
+            let (sent, wait) = (seconds(last.sent.time), duration(last.wait));
+            let text = format!(
+                "{name} received it at {at}, but had fallen behind: at {sent}, it was still \
+                 passing on a value that it had held for {wait}."
+            );
+            return lead("still queued at the end", text);
+        }
+
         // A peer that sent the value to nobody did not skip this node in particular.
         let is_from_peer = |each: &Message<'_>| each.src == Party::Node(peer);
         let was_forwarded = self.messages(&self.mentions).any(is_from_peer);
@@ -349,14 +366,9 @@ impl<'a> Spread<'a> {
         let body = arrival.message.map_or(String::new(), |index| {
             format!(" in {}", payload(&self.run.messages[index]))
         });
-        let (name, at) = (self.name(peer), seconds(arrival.at.time));
         let next = self.describe_next(peer, skipped, arrival.at);
         let text = format!("{name} received it at {at}{body}, but never sent it to {to}.{next}");
-        Lead {
-            progress: Progress::AtPeer,
-            at: arrival.at.time,
-            explanation: conclude(Some("not passed on"), text, &[peer]),
-        }
+        lead("not passed on", text)
     }
 
     /// Of the nodes that send values to `node`, the first to receive this one without losing it.

@@ -1,177 +1,102 @@
-//! Says where a value's time went, on its way to the last node that it reached.
+//! Where the values' time went, on their way to the last node that each of them reached.
 //!
-//! ```text
-//! the median value, 17, took 2 hops (n3 -> n0 -> n7) to reach its last node: 200 ms on the wire,
-//! and 950 ms held in nodes (n0 longest, 900 ms)
-//! ```
+//! Any one value may owe its time to a coincidence, so every figure is a median over many.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Spread, Values};
-use crate::recording::reader::{Message, Recorded};
-use crate::support::words::{duration, join, plural};
-use crate::workloads::{Mark, StableItem};
+use super::Values;
+use super::route::Step;
+use crate::workloads::{StableItem, quantile};
 
-/// A longer route is not spelt out.
-const MAX_NAMED_HOPS: usize = 4;
+/// One node does the holding if it accounts for this share of all the time held.
+const MAIN_SHARE: f64 = 0.6;
 
-/// A shorter wait is just the time that a node takes to handle a message.
-const MIN_WAIT: Duration = Duration::from_millis(20);
-
-/// A node that sends within this time of receiving a message may be reacting to it.
-const REACTION_TIME: Duration = Duration::from_millis(5);
-
-/// One step of a value's way.
-struct Hop<'a> {
-    src: usize,
-    dest: usize,
-    /// When the sender got the value.
-    since: Mark,
-    message: &'a Message<'a>,
-    arrived: Mark,
+/// The medians over some values.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct TypicalJourney {
+    pub hops: usize,
+    pub on_wire: Duration,
+    /// The time that the nodes [held](super::route) the value, divided by its hops.
+    pub held_per_hop: Duration,
+    /// The node that accounts for most of the time held, if one does.
+    pub main_holder: Option<usize>,
+    /// The time from the client's node to the last one.
+    pub trip: Duration,
+    pub stable_latency: Duration,
+    /// The stable latency without the time held.
+    pub unheld_latency: Duration,
+    /// For how long reads went on missing the value after its last node had received it.
+    pub read_lag: Duration,
 }
 
-impl Hop<'_> {
+/// A value, and its route to the last node.
+struct Journey {
+    value: StableItem,
+    route: Vec<Step>,
+}
+
+impl Journey {
     fn time_held(&self) -> Duration {
-        self.message.sent.time - self.since.time
+        self.route.iter().map(Step::time_held).sum()
     }
 
     fn time_on_wire(&self) -> Duration {
-        self.arrived.time - self.message.sent.time
+        self.route.iter().map(Step::time_on_wire).sum()
     }
 
-    /// Whether the sender sent this `other` message while it still held the value back.
-    fn was_overtaken_by(&self, other: &Message<'_>) -> bool {
-        let lead = self.message.sent.time - other.sent.time;
-        other.src == self.message.src && self.since < other.sent && lead >= MIN_WAIT
-    }
-}
-
-/// Describes the way of a `broadcast` run's `value`, without a final full stop. `role` says why it
-/// was chosen, as in "median".
-pub fn describe(run: &Recorded<'_>, value: &StableItem, role: &str) -> String {
-    let subject = format!("the {role} value, {},", value.value);
-    let values = Values::new(run);
-    let index = values.find_index(&value.value.to_string());
-    let spread = index.map(|index| values.spread(index));
-
-    match spread.and_then(|spread| spread.describe_journey(value.latency)) {
-        Some(journey) => format!("{subject} {journey}"),
-        None => format!(
-            "{subject} cannot be followed, because the testbed does not find it in the messages \
-             to every node"
-        ),
+    fn read_lag(&self) -> Duration {
+        let last_miss = self.value.known + self.value.latency;
+        let has_missed = !self.value.latency.is_zero();
+        let last = self.route.last().filter(|_| has_missed);
+        last.map_or(Duration::ZERO, |step| last_miss - step.arrived.time)
     }
 }
 
-impl<'a> Spread<'a> {
-    /// `latency` is the value's stable latency. Returns `None` if its way is unknown.
-    fn describe_journey(&self, latency: Duration) -> Option<String> {
-        let hops = self.find_hops_to_last_node()?;
-        let longest = hops.iter().max_by_key(|hop| hop.time_held())?;
+impl Values<'_> {
+    /// The medians over those of these `values` that can be followed to every node; `None` if there
+    /// are none.
+    pub fn find_typical_journey(&self, values: &[StableItem]) -> Option<TypicalJourney> {
+        let journeys: Vec<Journey> = values.iter().filter_map(|it| self.follow(it)).collect();
+        let median = |measure: fn(&Journey) -> Duration| median_of(&journeys, measure);
 
-        let mut text = format!("took {}", plural(hops.len(), "hop"));
-        if hops.len() <= MAX_NAMED_HOPS {
-            let nodes = hops.iter().map(|hop| self.name(hop.dest));
-            text += &format!(" ({} -> {})", self.name(hops[0].src), join(nodes, " -> "));
-        }
-
-        let on_wire = duration(hops.iter().map(Hop::time_on_wire).sum());
-        let held = duration(hops.iter().map(Hop::time_held).sum());
-        text +=
-            &format!(" to reach its last node: {on_wire} on the wire, and {held} held in nodes");
-
-        if longest.time_held() >= MIN_WAIT {
-            let (holder, time) = (self.name(longest.src), duration(longest.time_held()));
-            text += &format!(" ({holder} longest, {time})");
-            text += &self.describe_other_values(longest);
-            text.extend(self.describe_other_peers(longest));
-            text.extend(self.describe_trigger(longest));
-        }
-        text.extend(self.describe_late_reads(hops.last()?.arrived, latency));
-        Some(text)
-    }
-
-    /// The hops of the value's first arrivals, up to the last node. `None` unless it is known to
-    /// have reached every node.
-    fn find_hops_to_last_node(&self) -> Option<Vec<Hop<'a>>> {
-        if self.arrivals.len() < self.run.nodes.len() {
-            return None;
-        }
-
-        let (&last, _) = self.arrivals.iter().max_by_key(|(_, arrival)| arrival.at)?;
-        let to_hop = |pair: &[usize]| {
-            let (src, dest) = (pair[0], pair[1]);
-            let arrival = self.arrivals.get(&dest)?;
-            Some(Hop {
-                src,
-                dest,
-                since: self.arrived_at(src)?,
-                message: &self.run.messages[arrival.message?],
-                arrived: arrival.at,
-            })
-        };
-        self.find_path(last).windows(2).map(to_hop).collect()
-    }
-
-    /// Says whether the value waited behind others, which tells a queue from a timer.
-    fn describe_other_values(&self, hop: &Hop<'_>) -> String {
-        let is_ahead = |index: &usize| {
-            let message = &self.run.messages[*index];
-            message.dest == hop.message.dest && hop.was_overtaken_by(message)
-        };
-        let carriers = self.values.carriers.by_item.messages();
-        let messages = match BTreeSet::from_iter(carriers.filter(is_ahead)).len() {
-            0 => "no values".into(),
-            count => plural(count, "message") + " with other values",
-        };
-
-        let (holder, receiver) = (self.name(hop.src), self.name(hop.dest));
-        format!(". Meanwhile, {holder} sent {receiver} {messages}")
-    }
-
-    /// Says whether the holder served its peers one after the other.
-    fn describe_other_peers(&self, hop: &Hop<'_>) -> Option<String> {
-        let first_deliveries = self.arrivals.values().filter_map(|arrival| arrival.message);
-        let earlier: Vec<Mark> = first_deliveries
-            .map(|index| &self.run.messages[index])
-            .filter(|message| hop.was_overtaken_by(message))
-            .map(|message| message.sent)
-            .collect();
-
-        let time = duration(hop.message.sent.time - earlier.iter().min()?.time);
-        let others = plural(earlier.len(), "other node");
-        Some(format!(
-            ", and sent this one to {others} first, over {time}"
-        ))
-    }
-
-    /// Says whether the value left just as a message from its receiver came in, such as an ack.
-    fn describe_trigger(&self, hop: &Hop<'_>) -> Option<String> {
-        let sent = hop.message.sent;
-        let is_trigger = |message: &&Message<'_>| {
-            let is_just_before = |at: Mark| at < sent && sent.time - at.time < REACTION_TIME;
-            message.link() == Some((hop.dest, hop.src))
-                && message.arrived.is_some_and(is_just_before)
-        };
-        let kind = self.run.messages.iter().find(is_trigger)?.kind();
-
-        let (holder, receiver) = (self.name(hop.src), self.name(hop.dest));
-        Some(format!(
-            ". It left {holder} just after {receiver}'s `{kind}` had arrived"
-        ))
-    }
-
-    /// Says for how long reads kept missing the value after it had `arrived` everywhere.
-    fn describe_late_reads(&self, arrived: Mark, latency: Duration) -> Option<String> {
-        let last_miss = self.operation.ended?.time + latency;
-        let time = last_miss - arrived.time;
-        (time >= MIN_WAIT).then(|| {
-            let time = duration(time);
-            format!(". A read still missed it {time} after every node had received it")
+        Some(TypicalJourney {
+            hops: median_of(&journeys, |it| it.route.len())?,
+            on_wire: median(Journey::time_on_wire)?,
+            held_per_hop: median(|it| it.time_held() / it.route.len() as u32)?,
+            main_holder: find_main_holder(&journeys),
+            trip: median(|it| it.time_on_wire() + it.time_held())?,
+            stable_latency: median(|it| it.value.latency)?,
+            unheld_latency: median(|it| it.value.latency.saturating_sub(it.time_held()))?,
+            read_lag: median(Journey::read_lag)?,
         })
     }
+
+    fn follow(&self, value: &StableItem) -> Option<Journey> {
+        let spread = self.spread(self.find_index(&value.value.to_string())?);
+        let has_reached_all = spread.arrivals.len() == self.run.nodes.len();
+        let (&last, _) = spread.arrivals.iter().max_by_key(|(_, it)| it.at)?;
+
+        let (value, route) = (*value, spread.find_route(last));
+        (has_reached_all && !route.is_empty()).then_some(Journey { value, route })
+    }
+}
+
+fn median_of<T: Copy + Ord>(journeys: &[Journey], measure: fn(&Journey) -> T) -> Option<T> {
+    let mut figures = Vec::from_iter(journeys.iter().map(measure));
+    figures.sort();
+    quantile(&figures, 0.5)
+}
+
+fn find_main_holder(journeys: &[Journey]) -> Option<usize> {
+    let mut by_node: BTreeMap<usize, Duration> = BTreeMap::new();
+    for step in journeys.iter().flat_map(|journey| &journey.route) {
+        *by_node.entry(step.src).or_default() += step.time_held();
+    }
+
+    let total: Duration = by_node.values().sum();
+    let (node, longest) = by_node.into_iter().max_by_key(|(_, time)| *time)?;
+    (longest > total.mul_f64(MAIN_SHARE)).then_some(node)
 }
 
 #[cfg(test)]
@@ -179,65 +104,85 @@ mod tests {
     use hubcast::time::Instant;
 
     use super::*;
+    use crate::explain::causes::explain;
     use crate::explain::causes::tests::files;
     use crate::test_text::Text;
 
-    /// Describes the way of the value 6. A client gives n0 the value 5, and then 6 at 100 ms.
-    fn describe_six(messages: &str, latency: u64) -> String {
-        let files = files(&format!(
-            "50 c0 n0 broadcast 5\n100 c0 n0 broadcast 6\n{messages}
-            2000 c0 n0 read [[5,6]]\n2000 c1 n1 read [[5,6]]\n2000 c2 n2 read [[5,6]]"
-        ));
-        let value = StableItem {
-            value: 6,
-            known: Instant::from_millis(100),
+    const READS: &str = "9000 c0 n0 read [[5,7]]\n9000 c1 n1 read [[5,7]]\n9000 c2 n2 read [[5,7]]";
+
+    /// Clients give n1 the values 5, 6 and 7, a second apart. Each then makes these hops, which are
+    /// a time since the request, a sender and a receiver.
+    fn record(hops: [&[(u64, &str)]; 3]) -> String {
+        let mut text = String::new();
+        for (value, hops) in (5..).zip(hops) {
+            let start = value * 1000;
+            text += &format!("{start} c1 n1 broadcast {value}\n");
+            for (time, link) in hops {
+                let body = format!(r#"{{"type":"copy","values":[{value}]}}"#);
+                text += &format!("{} {link} {body}\n", start + time);
+            }
+        }
+        text + READS
+    }
+
+    fn typical(hops: [&[(u64, &str)]; 3], latency: u64) -> TypicalJourney {
+        let values = [5, 6, 7].map(|value| StableItem {
+            value,
+            known: Instant::from_millis(value as u64 * 1000),
             latency: Duration::from_millis(latency),
+        });
+        let files = files(&record(hops));
+        let run = files.parse();
+        Values::new(&run).find_typical_journey(&values).unwrap()
+    }
+
+    #[test]
+    fn one_slow_value_does_not_move_the_figures() {
+        let usual: &[_] = &[(1, "n1 n0"), (120, "n0 n2")];
+        let journey = typical([usual, &[(700, "n1 n0"), (721, "n0 n2")], usual], 130);
+
+        let times = [
+            journey.on_wire,
+            journey.held_per_hop,
+            journey.unheld_latency,
+        ];
+        assert_eq!(times.map(|time| time.as_millis()), [40, 50, 30]);
+        assert_eq!((journey.hops, journey.read_lag), (2, Duration::ZERO));
+    }
+
+    #[test]
+    fn a_hub_that_does_the_holding_is_named_and_late_reads_are_measured() {
+        let journey = typical([&[(1, "n1 n0"), (120, "n0 n2")]; 3], 500);
+        assert_eq!(journey.main_holder, Some(0));
+        assert_eq!(journey.read_lag.as_millis(), 360);
+    }
+
+    #[test]
+    fn a_trip_to_another_node_and_back_is_not_held() {
+        let detour = [&[(1, "n1 n0"), (22, "n0 n1"), (43, "n1 n2")][..]; 3];
+        let journey = typical(detour, 60);
+        assert_eq!((journey.hops, journey.held_per_hop.as_millis()), (3, 1));
+
+        let files = files(&record(detour));
+        let run = files.parse();
+        let trace = explain(&run, Some("6")).unwrap().text(&run);
+        trace.assert_contains_all(&["n1 receives it from n0 again", "n1 -> n0 -> n1 -> n2"]);
+        trace.assert_lacks("held");
+    }
+
+    #[test]
+    fn a_requests_wait_in_the_testbed_is_not_held() {
+        let files = files(&record([&[(90, "n1 n0"), (90, "n1 n2")]; 3]));
+        let trace = |is_queued: bool| {
+            let mut run = files.parse();
+            for request in run.messages.iter_mut().filter(|_| is_queued) {
+                let mut dequeued = request.sent;
+                dequeued.time = dequeued.time + Duration::from_millis(89);
+                request.dequeued = Some(dequeued);
+            }
+            explain(&run, Some("6")).unwrap().text(&run)
         };
-        describe(&files.parse(), &value, "median")
-    }
-
-    const ALONG_A_LINE: &str = r#"150 n0 n1 {"type":"copy","values":[5,6]}
-        470 n1 n2 {"type":"copy","values":[5,6]}"#;
-
-    #[test]
-    fn the_time_is_split_between_the_wire_and_the_nodes() {
-        assert_eq!(
-            describe_six(ALONG_A_LINE, 380),
-            "the median value, 6, took 2 hops (n0 -> n1 -> n2) to reach its last node: 40 ms on \
-             the wire, and 350 ms held in nodes (n1 longest, 300 ms). Meanwhile, n1 sent n2 no \
-             values"
-        );
-    }
-
-    #[test]
-    fn a_node_may_serve_its_peers_in_turn() {
-        let messages = r#"100 n0 n1 {"type":"copy","values":[5,6]}
-            300 n0 n2 {"type":"copy","values":[5,6]}"#;
-        let ending = "n2 no values, and sent this one to 1 other node first, over 200 ms";
-        describe_six(messages, 200).assert_ends_with(ending);
-    }
-
-    #[test]
-    fn a_value_may_wait_behind_others_and_for_an_ack() {
-        let messages = r#"200 n0 n1 {"type":"copy","values":[5]}
-            200 n0 n2 {"type":"copy","values":[5]}
-            379 n2 n0 {"type":"copy_ok"}
-            400 n0 n1 {"type":"copy","values":[6]}
-            400 n0 n2 {"type":"copy","values":[6]}"#;
-        let ending = ". Meanwhile, n0 sent n2 1 message with other values. It left n0 just after \
-                      n2's `copy_ok` had arrived";
-        describe_six(messages, 300).assert_ends_with(ending);
-    }
-
-    #[test]
-    fn reads_may_lag_behind_the_messages() {
-        let ending = ". A read still missed it 610 ms after every node had received it";
-        describe_six(ALONG_A_LINE, 1000).assert_ends_with(ending);
-    }
-
-    #[test]
-    fn a_value_in_an_unknown_encoding_cannot_be_followed() {
-        let messages = r#"100 n0 n1 {"type":"copy","data":"YWJj"}"#;
-        describe_six(messages, 500).assert_contains("6, cannot be followed");
+        trace(false).assert_contains("(held for 90 ms)");
+        trace(true).assert_lacks("held");
     }
 }

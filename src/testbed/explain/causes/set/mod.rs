@@ -7,12 +7,14 @@
 //! nodes take values from. These are its *carriers*. Its [mentions](super::fields) also include
 //! messages that hold it in a field which the receiver may ignore, such as a digest.
 
+mod backlog;
 pub mod breakdown;
 mod cause;
 mod counts;
 pub mod flights;
 pub mod journey;
 pub mod retransmissions;
+mod route;
 #[cfg(test)]
 mod tests;
 mod trace;
@@ -31,6 +33,7 @@ use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
 use crate::recording::reader::{Message, Operation, Party, Recorded};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
+use backlog::Handovers;
 use counts::Tallies;
 use traffic::Traffic;
 
@@ -57,6 +60,8 @@ pub struct Values<'a> {
     never_retried: OnceCell<Option<usize>>,
     /// How many of the values that each node received are in its final read.
     tallies: OnceCell<Tallies>,
+    /// When each node passed values on.
+    handovers: OnceCell<Handovers>,
 }
 
 /// How one value spread. Messages are indices into [`Recorded::messages`].
@@ -138,7 +143,13 @@ impl<'a> Values<'a> {
             value_traffic: Traffic::new(with_values.into_iter()),
             never_retried: OnceCell::new(),
             tallies: OnceCell::new(),
+            handovers: OnceCell::new(),
         }
+    }
+
+    /// The (sender, receiver) pairs that exchanged values.
+    pub fn links(&self) -> impl Iterator<Item = (usize, usize)> {
+        self.links.iter().copied()
     }
 
     /// What to call the last reads of `nodes`: they are not final if a later one failed.
@@ -195,7 +206,8 @@ impl<'a> Values<'a> {
     /// Each node's earliest arrival of `item`, from a client or in one of the `carriers`.
     fn find_arrivals(&self, item: &Item, carriers: &[usize]) -> BTreeMap<usize, Arrival> {
         let mut arrivals = BTreeMap::new();
-        for &(at, node) in &item.given {
+        for &(sent, node) in &item.given {
+            let at = self.run.given_at(sent);
             let from_client = Arrival { at, message: None };
             arrivals.entry(node).or_insert(from_client);
         }
@@ -324,21 +336,5 @@ impl<'a> Spread<'a> {
     fn duration(&self) -> Duration {
         let last = self.arrivals.values().map(|arrival| arrival.at.time).max();
         last.map_or(Duration::ZERO, |last| last - self.operation.begun.time)
-    }
-
-    /// The value's path from its origin to `node`, found by following first arrivals backwards.
-    fn find_path(&self, node: usize) -> Vec<usize> {
-        let mut path = vec![node];
-        let mut receiver = node;
-        while let Some(arrival) = self.arrivals.get(&receiver)
-            && let Some(message) = arrival.message
-            && let Party::Node(sender) = self.run.messages[message].src
-            && !path.contains(&sender)
-        {
-            path.push(sender);
-            receiver = sender;
-        }
-        path.reverse();
-        path
     }
 }

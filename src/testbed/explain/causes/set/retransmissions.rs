@@ -17,14 +17,9 @@ use hubcast::time::Instant;
 use super::Values;
 use crate::nodes::stalls::{Stall, time_held_up};
 use crate::recording::reader::{Message, Recorded, content};
-use crate::support::words::duration;
-use crate::workloads::quantile;
 
 /// The longest that a node is assumed to wait for an ack. A later copy is not the stall's doing.
 const MAX_RETRY_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Retransmissions are worth mentioning if they are this share of all messages.
-const MIN_NOTABLE_SHARE: f64 = 0.1;
 
 /// How many of a `broadcast` run's messages its stalls can have caused, on a network with this
 /// `round_trip`.
@@ -60,36 +55,6 @@ pub fn count_caused_by_stalls(
         }
     }
     count
-}
-
-/// Says how many messages were retransmissions, and how soon they came, without a final full stop.
-/// Returns `None` unless they are a sizeable part of the run's messages.
-pub fn describe(run: &Recorded<'_>, round_trip: Duration) -> Option<String> {
-    let mut copies = find_origins_of_values(run);
-    copies.retain(|index, origin| index != origin);
-    let between_nodes = run.messages.iter().filter(|it| it.link().is_some());
-    let share = copies.len() as f64 / between_nodes.count().max(1) as f64;
-    if share < MIN_NOTABLE_SHARE {
-        return None;
-    }
-
-    let sent = |index: usize| run.messages[index].sent.time;
-    let mut first_waits = BTreeMap::new();
-    for (copy, origin) in copies {
-        first_waits
-            .entry(origin)
-            .or_insert(sent(copy) - sent(origin));
-    }
-    let mut waits = Vec::from_iter(first_waits.into_values());
-    waits.sort_unstable();
-
-    Some(format!(
-        "{:.0}% of all messages only repeated values that their sender had already sent to the same \
-         node, typically {} after the first copy; a round trip takes {}",
-        share * 100.0,
-        duration(quantile(&waits, 0.5)?),
-        duration(round_trip)
-    ))
 }
 
 /// One of the copies of an earlier message.
@@ -144,7 +109,7 @@ fn find_retransmissions(run: &Recorded<'_>) -> BTreeMap<usize, Retransmission> {
 /// For each message that says nothing new on its link, the message that it repeats. Both are
 /// indices into the run's.
 fn find_origins(run: &Recorded<'_>) -> BTreeMap<usize, usize> {
-    let mut origins = find_origins_of_values(run);
+    let mut origins = find_origins_of_values(&Values::new(run));
 
     // Without recognisable values, only an exact copy shows that a message is nothing new.
     let mut first_copies = BTreeMap::new();
@@ -163,13 +128,12 @@ fn find_origins(run: &Recorded<'_>) -> BTreeMap<usize, usize> {
 
 /// For each message with values, the message that first carried the newest of them on its link.
 /// That is the message itself unless it is a retransmission. Both are indices into the run's.
-fn find_origins_of_values(run: &Recorded<'_>) -> BTreeMap<usize, usize> {
-    let values = Values::new(run);
+pub(super) fn find_origins_of_values(values: &Values<'_>) -> BTreeMap<usize, usize> {
     let mut origins = BTreeMap::new();
     for item in 0..values.items.len() {
         let mut first_by_link = BTreeMap::new();
         for index in values.carriers.by_item.get(item) {
-            let link = run.messages[index].link();
+            let link = values.run.messages[index].link();
             let first = *first_by_link.entry(link).or_insert(index);
             let origin = origins.entry(index).or_insert(first);
             *origin = first.max(*origin);
@@ -244,21 +208,5 @@ mod tests {
         let on_a_timer = [100, 400, 700, 1000, 1300, 1600];
         assert_eq!(count(&on_a_timer, 15), 1);
         assert_eq!(count(&on_a_timer, 1400), 5);
-    }
-
-    #[test]
-    fn frequent_retransmissions_are_described_with_their_delay() {
-        let describe_run = |text: &str| describe(&files(text).parse(), ROUND_TRIP);
-        let once = r#"100 c0 n0 broadcast 5
-            100 n0 n1 {"type":"gossip","values":[5]}"#;
-        let read = "900 c1 n1 read [[5,5]]";
-        assert_eq!(describe_run(&format!("{once}\n{read}")), None);
-
-        let again = r#"150 n0 n1 {"type":"gossip","values":[5]}"#;
-        assert_eq!(
-            describe_run(&format!("{once}\n{again}\n{read}")).unwrap(),
-            "50% of all messages only repeated values that their sender had already sent to the \
-             same node, typically 50 ms after the first copy; a round trip takes 200 ms"
-        );
     }
 }

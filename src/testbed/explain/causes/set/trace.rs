@@ -119,14 +119,19 @@ impl Spread<'_> {
         self.arrivals.values().filter_map(|each| each.message)
     }
 
-    /// The messages that restored the value to nodes killed after receiving it. There are none if
-    /// the value is missing anywhere.
+    /// The messages that brought the value back to a node which then passed it on. Unless the value
+    /// is missing anywhere, also those that restored it to nodes killed after receiving it.
     fn redeliveries(&self) -> impl Iterator<Item = usize> {
+        let steps = self.first_deliveries().filter_map(|it| self.find_step(it));
+        let returns = steps.filter(|step| step.source != self.arrivals[&step.src]);
+        let mut messages = BTreeSet::from_iter(returns.filter_map(|step| step.source.message));
+
         let arrivals = self.arrivals.iter().filter(|_| self.missing.is_empty());
-        arrivals.filter_map(|(&node, arrival)| {
+        messages.extend(arrivals.filter_map(|(&node, arrival)| {
             let killed = self.run.next_kill(node, arrival.at)?;
             self.find_next_delivery(node, killed)
-        })
+        }));
+        messages.into_iter()
     }
 
     /// The first message that delivered the value to `node` after `since`.
@@ -183,8 +188,8 @@ impl Spread<'_> {
     }
 
     /// Says why a message did not deliver the value sooner; empty if there was no delay.
-    fn describe_wait(&self, message: usize) -> String {
-        let message = &self.run.messages[message];
+    fn describe_wait(&self, index: usize) -> String {
+        let message = &self.run.messages[index];
         let earlier_attempts = self
             .messages(&self.carriers)
             .filter(|each| (each.src, each.dest) == (message.src, message.dest))
@@ -195,10 +200,10 @@ impl Spread<'_> {
         }
 
         // A node that is down or paused holds nothing back.
-        let held_since = message.link().and_then(|(src, _)| {
-            let returns = self.run.outages[src].iter().filter_map(|outage| outage.end);
-            let returns = returns.filter(|at| *at < message.sent);
-            Some(returns.fold(self.arrived_at(src)?, Mark::max))
+        let held_since = self.find_step(index).map(|step| {
+            let outages = self.run.outages[step.src].iter();
+            let ends = outages.filter_map(|outage| outage.end.filter(|at| *at < message.sent));
+            ends.fold(step.source.at, Mark::max)
         });
         let held = held_since.map_or(Duration::ZERO, |at| message.sent.time - at.time);
         if held < MIN_HOLD {

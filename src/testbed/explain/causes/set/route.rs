@@ -1,0 +1,92 @@
+//! The hops by which a value reached a node, and how long each sender held it.
+//!
+//! A node *holds* a value from when it is given it until it sends it on. So the time that a client's
+//! request waits in the testbed is not held, and neither is a trip to another node and back, as when
+//! a value goes to a root first and then down a tree.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::{Arrival, Spread};
+use crate::recording::reader::Party;
+use crate::workloads::Mark;
+
+/// One hop of a value's route.
+#[derive(Clone, Copy)]
+pub(super) struct Step {
+    pub src: usize,
+    /// How the sender got the value.
+    pub source: Arrival,
+    pub sent: Mark,
+    pub arrived: Mark,
+}
+
+impl Step {
+    pub fn time_held(&self) -> Duration {
+        self.sent.time - self.source.at.time
+    }
+
+    pub fn time_on_wire(&self) -> Duration {
+        self.arrived.time - self.sent.time
+    }
+}
+
+impl Spread<'_> {
+    /// The steps from a client's node to the value's first arrival at `node`.
+    pub(super) fn find_route(&self, node: usize) -> Vec<Step> {
+        let mut route = Vec::new();
+        let mut message = self.arrivals.get(&node).and_then(|it| it.message);
+        while let Some(step) = message.and_then(|index| self.find_step(index)) {
+            route.push(step);
+            message = step.source.message;
+        }
+        route.reverse();
+        route
+    }
+
+    /// The nodes on that route, including `node`. One that the value came back to occurs twice.
+    pub(super) fn find_path(&self, node: usize) -> Vec<usize> {
+        let senders = self.find_route(node).into_iter().map(|step| step.src);
+        senders.chain([node]).collect()
+    }
+
+    /// The step that this message took; `None` unless it arrived, and came from a node that is
+    /// known to have had the value.
+    pub(super) fn find_step(&self, message: usize) -> Option<Step> {
+        let message = &self.run.messages[message];
+        let (src, _) = message.link()?;
+        let first = *self.arrivals.get(&src).filter(|it| it.at < message.sent)?;
+
+        let returned = self.find_return(src, message.dest);
+        Some(Step {
+            src,
+            source: returned.filter(|it| it.at < message.sent).unwrap_or(first),
+            sent: message.sent,
+            arrived: message.arrived?,
+        })
+    }
+
+    /// When the value came back to `node`, if until then the node had passed it to just one other
+    /// node, and not to `dest`.
+    fn find_return(&self, node: usize, dest: Party) -> Option<Arrival> {
+        let own = || {
+            let carriers = self.messages(&self.carriers);
+            carriers.filter(|each| each.src == Party::Node(node))
+        };
+        let left = own().next()?.sent;
+
+        // An ack that repeats the value does not hand it back.
+        let returns = self.carriers.iter().filter_map(|&index| {
+            let carrier = &self.run.messages[index];
+            let (receiver, at) = carrier.delivery()?;
+            let is_return = receiver == node && carrier.sent > left && !carrier.is_reply();
+            let message = Some(index);
+            is_return.then_some(Arrival { at, message })
+        });
+        let returned = returns.min()?;
+
+        let earlier = own().take_while(|each| each.sent < returned.at);
+        let receivers = BTreeSet::from_iter(earlier.map(|each| each.dest));
+        (receivers.len() == 1 && !receivers.contains(&dest)).then_some(returned)
+    }
+}
