@@ -161,7 +161,7 @@ impl ExplainedRun {
         }
 
         if self.lacks_evidence && self.is_available() {
-            let text = "Maelstrom would accept this run, but it proves too little.";
+            let text = "Maelstrom would accept this run anyway, because its rules are less strict.";
             Some(Rank::Cause.of(layout.indented(text)))
         } else if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
             let text = "Maelstrom may accept this run, because it only checks the very last read.";
@@ -278,5 +278,31 @@ impl ExplainedRun {
             [] => String::new(),
             _ => format!(" despite {}", list(&counts)),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::run_options;
+    use crate::run::evidence;
+    use crate::run::result::{Counts, Finding, RunResult};
+    use crate::test_text::Text;
+    use crate::workloads::{FindingKind, Verdict};
+
+    #[test]
+    fn a_bug_that_maelstrom_overlooks_is_not_called_a_lack_of_proof() {
+        let counts = Counts {
+            unread_nodes: vec![Finding::new(FindingKind::MalformedLine, "n0 was ignored")],
+            ..Counts::default()
+        };
+        let options = run_options("workload echo --strict");
+        let mut result = RunResult::new(&options, counts, Verdict::default());
+        evidence::require(&mut result);
+
+        let text = ExplainedRun::from(result).text();
+        text.assert_contains("FAIL: n0 was ignored\n");
+        text.assert_contains("Maelstrom would accept this run anyway, because its rules are");
+        text.assert_lacks("too little");
     }
 }
