@@ -1,10 +1,14 @@
 //! Reports [stalls](crate::world::stalls) on the host machine.
 
 use crate::explain::ExplainedRun;
-use crate::run::result::{Finding, Limits, Metric, Outcome, limits};
+use crate::run::result::{Metric, Outcome, limits};
 use crate::support::words::plural;
 
 const RERUN: &str = "may be why a limit was exceeded, so rerun when it is idle";
+
+/// Why a stall can excuse a maximum latency that is over its limit by far more than it lasted.
+const RECOVERY: &str =
+    "Even a brief stall can make a value wait for the next batch or a retransmission";
 
 impl ExplainedRun {
     /// Warns about stalls that explain a problem or distort the figures, unless the verdict itself
@@ -41,24 +45,38 @@ impl ExplainedRun {
             return None;
         }
 
-        let excused = ranking
-            .findings
-            .iter()
-            .find(|it| it.outcome == Outcome::Inconclusive);
-        let is_inconclusive = |it: &Limits| self.outcome_under(it) == Outcome::Inconclusive;
-        let consequence = match (excused, ranking.outcome()) {
-            (Some(it), Outcome::Fail) => {
-                let what = name_problem(&it.finding);
-                format!("may explain {what}, but not the failure below")
-            }
-            (Some(_), _) => RERUN.into(),
-            // A limit that is not enforced is no finding, but the table still marks it.
-            (None, Outcome::Pass) if limits(&self.options).iter().any(is_inconclusive) => {
-                RERUN.into()
-            }
-            _ => return None,
+        let excused = self.find_excused_problems();
+        let first = name_problem(*excused.first()?);
+        let consequence = match ranking.outcome() {
+            Outcome::Fail => format!("may explain {first}, but not the failure"),
+            _ => RERUN.into(),
         };
-        Some(format!("{}; this {consequence}", self.describe_stalls()?))
+        let text = format!("{}; this {consequence}", self.describe_stalls()?);
+
+        let is_maximum = |metric: &Metric| *metric == Metric::Maximum || metric.is_target();
+        if excused.iter().flatten().any(is_maximum) {
+            Some(format!("{text}. {RECOVERY}"))
+        } else {
+            Some(text)
+        }
+    }
+
+    /// The metric of each problem that the stalls may explain, or `None` if it is not about a limit.
+    fn find_excused_problems(&self) -> Vec<Option<Metric>> {
+        if !self.passes() {
+            let mut findings = self.ranking().findings;
+            findings.retain(|it| it.outcome == Outcome::Inconclusive);
+            return findings.iter().map(|it| it.finding.metric()).collect();
+        }
+
+        // A limit that is not enforced is no finding, but the table still marks it.
+        limits(&self.options)
+            .iter()
+            .filter(|it| self.outcome_under(it) == Outcome::Inconclusive)
+            .flat_map(|it| self.check_limits(&[*it]))
+            .filter(|check| check.outcome == Outcome::Inconclusive)
+            .map(|check| Some(check.metric))
+            .collect()
     }
 
     /// Says how the machine held up a run whose replies or data are missing.
@@ -128,8 +146,8 @@ impl ExplainedRun {
 }
 
 /// What to call a problem that stalls explain.
-fn name_problem(finding: &Finding) -> &'static str {
-    match finding.metric() {
+fn name_problem(metric: Option<Metric>) -> &'static str {
+    match metric {
         Some(Metric::Messages) => "the number of messages",
         Some(Metric::Median) => "the median latency",
         Some(_) => "the maximum latency",
@@ -146,9 +164,9 @@ mod tests {
     use super::*;
     use crate::cli::run_options;
     use crate::nodes::stalls::Stall;
-    use crate::run::result::{Counts, RunResult};
+    use crate::run::result::{Counts, Quantiles, RunResult};
     use crate::test_text::Text;
-    use crate::workloads::Verdict;
+    use crate::workloads::{StableItem, Verdict};
 
     /// A run of 20 s in which five nodes stall together, `count` times for `length` milliseconds.
     fn stalled(count: u64, length: u64, verdict: Verdict) -> ExplainedRun {
@@ -162,6 +180,40 @@ mod tests {
             ..Counts::default()
         };
         RunResult::new(&run_options("partition --time-limit 20"), counts, verdict).into()
+    }
+
+    /// The warning for a run with these latencies, whose only value meets a stall of 19 ms.
+    fn warn_about_brief_stall(command: &str, median: u64, max: u64) -> String {
+        let verdict = Verdict {
+            stable: vec![StableItem {
+                value: 1,
+                known: Instant::from_millis(900),
+                latency: Duration::from_millis(median),
+            }],
+            ..Verdict::default()
+        };
+        let mut run = stalled(1, 19, verdict);
+        run.result.options = run_options(command);
+        run.result.messages_per_op = Some(2.0);
+        run.result.stable_latency = Some(Quantiles::from_array([0, median, max, max, max]));
+        run.stall_warning().unwrap()
+    }
+
+    #[test]
+    fn a_brief_stall_that_excuses_a_large_excess_says_how() {
+        let enforced = "efficient --bin node";
+        let unenforced = "test -w broadcast --bin node --node-count 25 --rate 100 --latency 100 \
+                          --time-limit 20";
+        for (command, median) in [(enforced, 300), (enforced, 410), (unenforced, 300)] {
+            warn_about_brief_stall(command, median, 897).assert_ends_with(RECOVERY);
+        }
+        warn_about_brief_stall(enforced, 410, 410).assert_lacks(RECOVERY);
+    }
+
+    #[test]
+    fn the_warning_does_not_say_where_the_failure_is_printed() {
+        warn_about_brief_stall("efficient --bin node", 500, 897)
+            .assert_contains("may explain the maximum latency, but not the failure.");
     }
 
     #[test]
