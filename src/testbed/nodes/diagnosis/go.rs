@@ -85,7 +85,7 @@ impl std::fmt::Display for Location {
 }
 
 /// Removes the arguments or the code offset from a line of a stack. Both are mostly addresses.
-pub fn abbreviate(line: &str) -> String {
+fn abbreviate(line: &str) -> String {
     match line.rsplit_once('(') {
         Some((name, args)) if args.ends_with(')') && args.len() > 1 => format!("{name}(...)"),
         _ => line.split(" +0x").next().unwrap_or_default().into(),
@@ -174,12 +174,17 @@ impl Stack {
         })
     }
 
-    /// Reads one of a frame's two lines.
-    fn read_line(&mut self, line: &str) {
-        match Location::parse(line) {
-            Some(location) => self.add_frame(Frame::new(&self.function_line, location)),
-            None => line.trim().clone_into(&mut self.function_line),
-        }
+    /// Reads one of a frame's two lines. Returns whether it ends a frame in the user's code.
+    fn read_line(&mut self, line: &str) -> bool {
+        let Some(location) = Location::parse(line) else {
+            line.trim().clone_into(&mut self.function_line);
+            return false;
+        };
+
+        let frame = Frame::new(&self.function_line, location);
+        let is_own = frame.is_own();
+        self.add_frame(frame);
+        is_own
     }
 
     fn add_frame(&mut self, frame: Frame) {
@@ -288,6 +293,17 @@ impl Place {
     }
 }
 
+/// What a line of stderr is to a goroutine dump.
+pub enum DumpLine {
+    /// It belongs to none of the stacks.
+    Outside,
+    /// It ends a frame of the user's code in the first stack, which after a crash is that of the
+    /// goroutine that crashed. This has both lines of the frame, without addresses.
+    OwnFrame(String),
+    /// Any other line of a stack.
+    Other,
+}
+
 /// The goroutines in the last dump.
 #[derive(Clone, Debug, Default)]
 pub struct Goroutines {
@@ -300,41 +316,51 @@ pub struct Goroutines {
 }
 
 impl Goroutines {
-    /// Reads a line of stderr, and returns whether it belongs to one of a dump's stacks.
+    /// Reads a line of stderr.
     ///
     /// A dump starts with its reason, such as `panic: ...`, and replaces any earlier dump in
     /// `self`. It then lists one stack per goroutine, from a heading such as `goroutine 19 [chan
     /// send]:` to a blank line. This collects those stacks, and notes where the program crashed.
-    pub fn read_line(&mut self, line: &str) -> bool {
+    pub fn read_line(&mut self, line: &str) -> DumpLine {
         if DUMP_STARTS.iter().any(|start| line.starts_with(start)) {
             *self = Goroutines::default();
             self.stacks = Some(0);
         }
         let Some(stack_count) = self.stacks else {
             // No dump has started yet.
-            return false;
+            return DumpLine::Outside;
         };
 
         if let Some(stack) = Stack::parse_heading(line) {
             self.stacks = Some(stack_count + 1);
             self.current = Some(stack);
-            return true;
+            return DumpLine::Other;
         }
+        // After a stack overflow, for example, the runtime lists its own stack first.
+        if line == "runtime stack:" {
+            self.current = Some(Stack::default());
+            return DumpLine::Other;
+        }
+
         let Some(stack) = &mut self.current else {
-            // This line is outside any stack. It only counts if it is a blank line after a stack.
-            return line.is_empty() && self.has_dump();
+            return DumpLine::Outside;
         };
         if line.is_empty() {
             self.end_stack();
-            return true;
+            return DumpLine::Other;
         }
 
-        stack.read_line(line);
+        let is_own_frame = stack.read_line(line);
+        if !is_own_frame || stack_count != 1 {
+            return DumpLine::Other;
+        }
+
         // After a crash, Go lists the goroutine that crashed first, as "running".
-        if stack_count == 1 && stack.heading == "running" {
+        if stack.heading == "running" {
             self.crash_site = stack.frames.first().cloned();
         }
-        true
+        let frame = [&stack.function_line, line].map(abbreviate);
+        DumpLine::OwnFrame(frame.join("\n"))
     }
 
     /// Counts the current stack under its place, unless it has none of the user's code.
@@ -355,10 +381,6 @@ impl Goroutines {
     /// Whether a dump has begun to list stacks.
     pub fn has_dump(&self) -> bool {
         self.stacks > Some(0)
-    }
-
-    pub fn is_in_first_stack(&self) -> bool {
-        self.stacks == Some(1)
     }
 
     /// The line in the user's code at which the program crashed.
@@ -425,5 +447,34 @@ impl Races {
         };
         let accesses: Vec<String> = self.accesses.iter().map(describe).collect();
         (!accesses.is_empty()).then(|| accesses.join(" and "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::nodes::diagnosis::{Diagnosis, ProcessState};
+
+    const OWN: &str = "main.read(0xc000010000)\n\t/me/node.go:31 +0x25\n";
+    const LIBRARY: &str = "encoding/json.Marshal(0x1)\n\t/go/src/encoding/json/encode.go:7 +0x1\n";
+
+    fn quote(stderr: &str) -> String {
+        let mut diagnosis = Diagnosis::default();
+        diagnosis.read(stderr.as_bytes());
+        let text = diagnosis.describe_last_lines(ProcessState::Ended);
+        text.split_once("stderr:\n").unwrap().1.replace('\t', "")
+    }
+
+    #[test]
+    fn a_crash_deep_in_a_library_is_quoted_with_the_users_frames() {
+        let library = LIBRARY.repeat(8);
+        let stack = format!("goroutine 7 [running]:\n{library}{OWN}{library}");
+        let system_stack = format!("runtime stack:\n{library}\n");
+
+        for stacks in [stack.clone(), system_stack + &stack] {
+            assert_eq!(
+                quote(&format!("fatal error: oops\n\n{stacks}")),
+                "  fatal error: oops\n  main.read(...)\n  /me/node.go:31"
+            );
+        }
     }
 }

@@ -29,7 +29,7 @@ use echoes::{is_continuation, is_echo, remove_echoes};
 use errors::Errors;
 pub use exception::{Exception, Severity};
 pub use excerpt::Excerpt;
-use go::{Goroutines, Races};
+use go::{DumpLine, Goroutines, Races};
 use traces::{Role, Traces};
 pub use vocabulary::is_fatal;
 
@@ -65,8 +65,7 @@ pub enum ProcessState {
 pub struct Diagnosis {
     /// How many bytes the node has written to its log.
     length: u64,
-    /// The last complete lines, for quoting. Of a Go program's stacks, only the first is kept, and
-    /// of other stack traces only the user's frames.
+    /// The last complete lines, for quoting. Of a stack trace, only the user's frames are kept.
     tail: Vec<u8>,
     /// The start of a line that has no newline yet.
     partial: Vec<u8>,
@@ -113,12 +112,10 @@ impl Diagnosis {
 
         // A dump may have thousands of stacks, which would push the fatal error out of the tail. So
         // only the first stack is kept: after a crash, it belongs to the goroutine that crashed.
-        let is_in_dump = self.goroutines.read_line(&line);
-        if is_in_dump {
-            if self.goroutines.is_in_first_stack() {
-                self.add_to_tail(go::abbreviate(&line).as_bytes());
-            }
-            return;
+        match self.goroutines.read_line(&line) {
+            DumpLine::Other => return,
+            DumpLine::OwnFrame(frame) => return self.add_to_tail(frame.as_bytes()),
+            DumpLine::Outside => {}
         }
 
         // Only a few lines are quoted, so the tail gets the stack frames in the user's own code but
