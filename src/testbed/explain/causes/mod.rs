@@ -88,6 +88,8 @@ pub struct Explanation {
     /// What happened, in any order; [`explain`] sorts the sentences by time. A sentence's message
     /// is its index in [`Recorded::messages`].
     pub sentences: Vec<Sentence>,
+    /// Whether the sentences are the rows of a [`Timeline`], which each quote a message.
+    pub is_timeline: bool,
     /// The nodes that the conclusion depends on, in the order the item reached them. They get a
     /// lane even if not all nodes fit.
     pub nodes: Vec<usize>,

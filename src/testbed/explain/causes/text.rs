@@ -40,6 +40,7 @@ impl Explanation {
         let timeline = Timeline::around(exchanges, focus);
         Explanation {
             sentences: timeline.rows,
+            is_timeline: true,
             nodes: focus.nodes().collect(),
             facts: timeline.facts,
             specific_facts: timeline.specific_facts,
@@ -92,8 +93,10 @@ impl Explanation {
     pub fn timeline(&self) -> Timeline {
         let (mut rows, mut facts) = (self.sentences.clone(), self.facts.clone());
         rows.sort_by_key(|row| row.at);
-        // Rows from a timeline have already been filtered.
-        if self.word.is_some() && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
+
+        // Rows from a timeline have already been filtered, and name what they are about.
+        let follows_value = self.word.is_some() && !self.is_timeline;
+        if follows_value && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
             rows.retain(|row| row.is_general_or_at(&self.nodes));
             if rows.len() > MAX_MESSAGES {
                 rows.drain(MAX_MESSAGES / 2..rows.len() - MAX_MESSAGES / 2);
@@ -103,9 +106,7 @@ impl Explanation {
         }
 
         // The sentences about a value call it "it", and a timeline has no heading that names it.
-        if self.word.is_some()
-            && let Some(first) = rows.iter_mut().find(|row| !row.is_fault)
-        {
+        if follows_value && let Some(first) = rows.iter_mut().find(|row| !row.is_fault) {
             first.words = format!("{}: {}", self.title, first.words);
         }
         Timeline {

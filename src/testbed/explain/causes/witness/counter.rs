@@ -497,7 +497,6 @@ impl<'a> Items<'a> for Increments<'a> {
             return self.witness_increment(item);
         };
 
-        let title = format!("{item}'s last read");
         let Some((_, found)) = self.wrong.iter().find(|(other, _)| *other == node) else {
             let read = self
                 .last_read(node)
@@ -506,9 +505,12 @@ impl<'a> Items<'a> for Increments<'a> {
                 Some(sum) => format!("{item} returned {sum}"),
                 None => outcome(self.run, read),
             };
+            let title = format!("{item}'s last read");
             return Ok(Witness::new(title, summary, vec![read]));
         };
 
+        // The checker's sentence begins with the same words, so they are printed only once.
+        let title = format!("{item}'s final read");
         let mut witness = Witness::from_contradiction(self.run, title, found);
         witness.focus.facts = self.describe_sums(node);
         self.add_cause(&mut witness, node, exchanges);

@@ -51,6 +51,19 @@ fn a_wrong_sum_is_shown_with_the_first_bad_update() {
     assert_shows(&explanation, &expected);
 }
 
+#[test]
+fn a_wrong_read_is_named_once_and_not_before_other_messages() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    sample.add_op([10, 19], (1, "n1"), r#""op":"add","delta":2"#, "");
+    sample.add_op([900, 910], (0, "n0"), READ, r#""value":0"#);
+    let explanation = sample.explain(None);
+
+    assert_eq!(explanation.word.as_deref(), Some("2"));
+    assert_eq!(explanation.timeline().rows, explanation.sentences);
+    assert_eq!(explanation.title, "n0's final read");
+    assert!(explanation.conclusion.starts_with(&explanation.title));
+}
+
 /// Explains a run in which n1 copies two of n0's sums, and then restores an older one.
 fn explain_restored_sum(has_read_latest: bool) -> Explanation {
     let mut sample = Sample::new(&["n0", "n1"]);
