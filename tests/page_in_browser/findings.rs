@@ -1,6 +1,86 @@
-//! Checks that a report's counts add up, and that it has the terminal's warnings.
+//! Checks that a report's counts add up, and how it shows the terminal's findings.
 
-use crate::page::Page;
+use std::fs;
+
+use crate::page::{DIR, LAPTOP, Page};
+use crate::processes::quote;
+
+/// Opens the report of a run in which `flood` fails.
+fn open_flood(page: &mut Page, name: &str, run: &str) {
+    let flood = quote(env!("CARGO_BIN_EXE_flood"));
+    page.open_failed(name, &format!("{run} --virtual --seed 1 --bin {flood}"));
+}
+
+/// Checks that there are links that match `selector`, and that each selects the value that it names.
+fn check_value_links(page: &mut Page, what: &str, selector: &str) {
+    page.check_none(
+        what,
+        &format!(
+            r"nonEmpty(all('{selector}')).map(link => {{
+                $('clear').click();
+                link.click();
+                return [link.textContent, hubcast.state.story];
+              }}).filter(([text, story]) => text.match(/\d+$/)[0] !== story)"
+        ),
+    );
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_value_that_a_finding_names_is_a_link() {
+    let page = &mut Page::start();
+    let run = "partition --node-count 5 --time-limit 4 --nemesis-interval 1";
+    open_flood(page, "named-lost", run);
+    check_value_links(page, "the verdict links to lost values", "#verdict button");
+    check_value_links(page, "a cause links to its value", "#problems b button");
+    page.check(
+        "the verdict's counts are not links",
+        "all('#verdict button').length === 5 || $('verdict').innerHTML",
+    );
+
+    // A finding can quote whatever a node wrote.
+    let path = format!("{DIR}/named-lost/target/runs/partition/report.html");
+    let report = fs::read_to_string(&path).unwrap();
+    fs::write(&path, report.replace("were lost", r"\u003ci>were lost")).unwrap();
+    page.navigate(&format!("file://{path}"));
+    page.eval("until(() => $('verdict')?.innerHTML.includes('i&gt;'))");
+    page.check(
+        "markup beside a link stays text",
+        "all('#verdict button').length === 5 && $('verdict').textContent.includes('<i>were lost')",
+    );
+
+    open_flood(page, "named-late", "efficient --time-limit 2");
+    check_value_links(page, "a missed limit links to a value", "#problems button");
+    page.check_console();
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_finding_is_shown_in_full_or_not_at_all() {
+    let page = &mut Page::start();
+    open_flood(page, "many-findings", "efficient --time-limit 2");
+    page.eval("$('problems').append(...all('#problems .note').flatMap(note => [1, 2, 3].map(() => note.cloneNode(true))))");
+    page.resize(LAPTOP);
+    page.eval("until(() => innerHeight === 800).then(drawn)");
+    page.save_viewport("many-findings");
+
+    page.check(
+        "no finding is cut off",
+        "$('findings').scrollHeight <= $('findings').clientHeight + 1",
+    );
+    page.check(
+        "a button counts the findings that are left out",
+        "const count = all('#findings .note').filter(note => !note.offsetHeight).length;
+         count > 1 && $('morefindings').innerText === `Show ${count} more findings`",
+    );
+    page.click("morefindings");
+    page.check(
+        "the button shows them all",
+        "$('morefindings').hidden && all('#findings .note').every(note => note.offsetHeight)",
+    );
+    page.finish();
+}
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]

@@ -162,7 +162,6 @@ fn the_report_shows_real_processes_and_other_programs() {
     let run = "workload echo --node-count 5 --time-limit 1 --bin";
     page.open_failed("dead-node", &format!("{run} {node}"));
     check_dead_node(page);
-    check_above_the_fold(page, "dead-node");
 
     let run =
         "workload broadcast --virtual --latency 0 --node-count 5 --rate 20 --time-limit 5 --bin";

@@ -61,6 +61,11 @@ pub fn check_dead_node(page: &mut Page) {
            problem.textContent.includes('Traceback:\n') && problem.textContent.includes('<b>')
              && getComputedStyle(problem).whiteSpace === 'pre-wrap' || problem.outerHTML",
     );
+    page.check(
+        "the log is shown in full, and does not repeat the verdict",
+        "$('findings').scrollHeight <= $('findings').clientHeight + 1
+           && !$('problems').textContent.includes($('verdict').textContent.slice(0, -1))",
+    );
 }
 
 /// Checks the report for a third-party node on a zero-latency network.

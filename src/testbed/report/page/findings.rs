@@ -3,7 +3,8 @@
 use super::data::{Member, list, string, strings};
 use crate::explain::ExplainedRun;
 
-/// The members `warnings` and `remarks`. `early_warning` was printed before the run.
+/// The members `warnings`, `remarks`, `missed_limits`, and `late_values`, which those name.
+/// `early_warning` was printed before the run.
 pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member> {
     let mut warnings = Vec::from_iter(early_warning.map(String::from));
     warnings.extend(result.stall_warning());
@@ -11,7 +12,6 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
     warnings.extend(result.describe_unchecked_replies());
 
     let mut remarks = result.notes();
-    remarks.extend(result.missed_limits.iter().cloned());
     if result.fails() {
         remarks.extend(result.describe_stuck_goroutines());
         remarks.extend(result.describe_logged_error());
@@ -29,7 +29,18 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
         let cause = causes.position(|cause| result.warn_about(cause) == *text);
         encode_warning(text, cause)
     });
-    vec![("warnings", list(warnings)), ("remarks", strings(&remarks))]
+    vec![
+        ("warnings", list(warnings)),
+        ("remarks", strings(&remarks)),
+        ("missed_limits", strings(&result.missed_limits)),
+        ("late_values", strings(late_value(result).as_slice())),
+    ]
+}
+
+/// The value that stands for a missed latency limit: the last word of the command that traces it.
+pub fn late_value(result: &ExplainedRun) -> Option<String> {
+    let (_, value) = result.trace_command.as_ref()?.rsplit_once(' ')?;
+    Some(value.into())
 }
 
 /// The same members for a run that ended before it could be checked, and `has_ended_early`.
@@ -38,6 +49,8 @@ pub fn members_after_early_end(early_warning: Option<&str>) -> Vec<Member> {
     vec![
         ("warnings", list(warning)),
         ("remarks", strings(&[])),
+        ("missed_limits", strings(&[])),
+        ("late_values", strings(&[])),
         ("has_ended_early", "true".into()),
     ]
 }

@@ -9,10 +9,27 @@ const redraw = () => {
   update();
 };
 
-// Sizes the graph so that it ends on the first screen, and offers the findings that were cut off for it.
+// The share of the window's height that the findings may take until the reader asks for all.
+const FINDINGS_SHARE = 0.3;
+
+// Hides the findings that end below their share of the window, except for the first, and offers them.
+const foldFindings = () => {
+  const findings = [...document.querySelectorAll('#findings > div > *')];
+  findings.forEach(finding => finding.classList.remove('folded'));
+
+  const limit = $('findings').getBoundingClientRect().top + innerHeight * FINDINGS_SHARE;
+  const folded = findings.slice(1).filter(finding => finding.getBoundingClientRect().bottom > limit);
+  folded.forEach(finding => finding.classList.add('folded'));
+
+  // The stylesheet hides them only in a wide window.
+  $('morefindings').hidden = folded.every(finding => finding.offsetHeight > 0);
+  $('morefindings').textContent = `Show ${plural(folded.length, 'more finding')}`;
+};
+
+// Sizes the graph so that it ends on the first screen, if the findings leave room for that.
 const fitFirstScreen = () => {
   if (!isTalk) {
-    $('morefindings').hidden = $('findings').scrollHeight <= $('findings').clientHeight + 1;
+    foldFindings();
     const treeTop = $('tree').getBoundingClientRect().top + scrollY;
     document.body.style.setProperty('--tree-top', `${Math.round(treeTop)}px`);
   }

@@ -11,14 +11,15 @@ const showResults = () => {
   $('badge').classList.toggle('bad', data.outcome === 'FAIL');
   $('badge').classList.toggle('inconclusive', !['PASS', 'FAIL'].includes(data.outcome));
   const [headline, ...logLines] = summary.split('\n');
-  $('verdict').textContent = capitalizeUnlessName(headline) + (/[.:]$/.test(headline) ? '' : '.');
+  $('verdict').append(...linkValues(capitalizeUnlessName(headline)), /[.:]$/.test(headline) ? '' : '.');
   if (logLines.length)
     $('problems').append(element('p', {className: 'note bad log'}, logLines.join('\n')));
   const causes = results.causes.filter((_, k) => !data.warnings.some(({cause}) => cause === k));
   $('problems').append(...causes.map(causeNote), ...listProblems());
+  $('problems').append(...data.missed_limits.map(missedLimitNote));
   $('problems').append(...data.warnings.map(warningNote), ...mistakes.map(mistakeNote));
   $('problems').append(...data.remarks.map(text => sentenceNote(capitalizeUnlessName(text))));
-  const said = [...data.warnings.map(({text}) => text), ...data.remarks];
+  const said = [...data.warnings.map(({text}) => text), ...data.remarks, ...data.missed_limits];
   if (results.bill && !said.some(text => text.includes(results.bill.text)))
     appendNote('problems', `${capitalize(results.bill.text)}.`);
   listDisorders();
@@ -36,13 +37,39 @@ const showResults = () => {
   $('foot').textContent = describeSources();
 };
 
+// The values that the findings are about, as far as the report can trace them.
+const namedValues = new Set(
+  isNumbered ? [] : [...(data.wrong_items ?? []), ...data.late_values].filter(item => stories.has(item)),
+);
+
+// Matches a value in a sentence: "value 7", or one in a list such as "lost: 7, 9 and 12 more".
+const VALUE_NAME = /(\b[Vv]alue,? -?\d+\b|(?<=: (?:-?\d+, )*)-?\d+(?=, | and | \(|$))/;
+
+/**
+ * Splits a finding into plain strings, and links for the values that it names.
+ * @param {string} text
+ */
+const linkValues = text =>
+  text.split(VALUE_NAME).map((part, k) => {
+    const value = part.split(' ').at(-1);
+    const isMatch = k % 2 === 1;
+    return isMatch && namedValues.has(value) ? storyButton(part, value) : part;
+  });
+
+/** @param {string} text */
+const withFullStop = text => (/[.!?]$/.test(text) ? text : `${text}.`);
+
+/** @param {string} text */
+const missedLimitNote = text =>
+  element('p', {className: 'note'}, ...linkValues(withFullStop(capitalizeUnlessName(text))));
+
 /**
  * Returns a note with a sentence from the terminal. Only quotations from a log have line breaks.
  * @param {string} text
  */
 const sentenceNote = text => {
   if (text.includes('\n')) return element('p', {className: 'note log'}, text);
-  return element('p', {className: 'note'}, /[.!?]$/.test(text) ? text : `${text}.`);
+  return element('p', {className: 'note'}, withFullStop(text));
 };
 
 /** @param {{text: string, cause: number | null}} warning `cause` is an index in `results.causes`. */
@@ -60,21 +87,24 @@ const warningNote = ({text, cause}) => {
 const offerTrace = ({item, command}) =>
   stories.has(item) ? storyButton('Watch it', item) : element('code', {}, command);
 
-// Returns a note with a cause of the problems, and the story that shows it.
+// Returns a note with a cause of the problems. Its title is a link to the trace, if there is one.
 const causeNote = ({title, count, why, item, command}) => {
   const others = count > 1 ? `, and ${count - 1} more like it` : '';
   // The reason may begin with the title, as in "key 0 is not linearizable".
   const reason = why.startsWith(`${title} `) ? `it${why.slice(title.length)}` : why;
-  const parts = [element('b', {}, `${capitalize(title)}${others}:`), ` ${reason} `];
-  return element('p', {className: 'note bad'}, ...parts, offerTrace({item, command}));
+  const name = capitalizeUnlessName(title);
+  const heading = element('b', {}, stories.has(item) ? storyButton(name, item) : name, `${others}:`);
+  const note = element('p', {className: 'note bad'}, heading, ` ${reason} `);
+  if (!stories.has(item)) note.append(element('code', {}, command));
+  return note;
 };
 
 // Returns the problems. Those that the causes explain are folded, with a button for each item.
 const listProblems = () => {
   const problemNote = problem => {
     // Only the last lines of a log have line breaks.
-    const className = problem.includes('\n') ? 'note bad log' : 'note bad';
-    return element('p', {className}, problem);
+    if (problem.includes('\n')) return element('p', {className: 'note bad log'}, problem);
+    return element('p', {className: 'note bad'}, ...linkValues(problem));
   };
   const isExplained = problem => results.causes.length && !data.other_problems.includes(problem);
   const problems = results.problems.filter(problem => !summary.includes(problem));

@@ -94,7 +94,7 @@ const storyDetails = item => {
   });
   const spread = state.item === null ? [] : itemDetails(state.item).slice(1);
   return [
-    pickedHeading(capitalize(title), textButton('close the trace', clearPicks)),
+    pickedHeading(capitalizeUnlessName(title), textButton('close the trace', clearPicks)),
     element('p', {textContent: conclusion, className: 'conclusion'}),
     element('ol', {className: 'list'}, ...entries),
     ...spread,

@@ -34,13 +34,13 @@ const writePresentEvent = () => {
   }
   const [t, , , , storyText] = sentences[state.sentence];
   const place = `step ${state.sentence + 1} of ${sentences.length}, ${formatSeconds(t)}`;
-  setText('captionat', `${capitalize(stories.get(state.story).title)}: ${place}`);
+  setText('captionat', `${capitalizeUnlessName(stories.get(state.story).title)}: ${place}`);
   setText('captiontext', storyText + (/[.!?]$/.test(storyText) ? '' : '.'));
 };
 
 // The names of nodes, clients and services begin with a small letter.
 const capitalizeUnlessName = text => {
-  const [first] = text.split(/[ ,\u2019]/);
+  const [first] = text.split(/[ ,'\u2019]/);
   const isName = data.names.includes(first) || /^c\d+$/.test(first);
   return isName ? text : capitalize(text);
 };
