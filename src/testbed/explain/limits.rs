@@ -9,7 +9,7 @@ use super::ExplainedRun;
 use super::causes::{TypicalJourney, Values};
 use crate::run::result::{Check, Limits, Metric, Source, deciding};
 use crate::support::words::{duration, list, plural};
-use crate::workloads::{StableItem, quantile};
+use crate::workloads::StableItem;
 
 /// A shorter time is just what a node takes to handle a message.
 const MIN_DELAY: Duration = Duration::from_millis(20);
@@ -39,31 +39,30 @@ impl ExplainedRun {
         latencies.min_by_key(|check| check.metric != Metric::Median)
     }
 
-    /// The values that stand for a missed latency, fastest first: all of them if the median is
-    /// over its limit, and otherwise those that are over it themselves.
+    /// The values that stand for a missed latency: all of them if the median is over its limit, and
+    /// otherwise those that are over it themselves.
     fn list_late_values(&self, check: Check) -> Vec<StableItem> {
         let mut values = self.verdict.stable.clone();
         if check.metric != Metric::Median {
             values.retain(|value| value.latency_ms() as f64 >= check.limit);
         }
-        values.sort_by_key(|value| value.latency);
         values
     }
 
-    /// The late value in the middle, for the reader to trace.
-    pub fn find_late_value(&self) -> Option<StableItem> {
-        quantile(&self.list_late_values(self.find_missed_latency()?), 0.5)
-    }
-
-    /// One paragraph for too many messages and one for a high latency, as far as they apply.
-    pub(super) fn explain_limits(&self, values: &Values<'_>) -> Vec<String> {
+    /// Sets the [`missed_limits`](Self::missed_limits): one paragraph for too many messages and one
+    /// for a high latency, as far as they apply.
+    pub(super) fn explain_limits(&mut self, values: &Values<'_>) {
         let checks = self.missed_checks();
         let has_too_many = checks.iter().any(|it| it.metric == Metric::Messages);
         let breakdown = self.breakdown.as_ref().filter(|_| has_too_many);
         let mut paragraphs = Vec::from_iter(breakdown.map(ToString::to_string));
 
         let latency = self.find_missed_latency();
-        paragraphs.extend(latency.map(|check| self.explain_latency(values, check)));
+        if let Some(check) = latency {
+            let journey = values.find_typical_journey(&self.list_late_values(check));
+            paragraphs.push(self.explain_latency(values, journey, check));
+            self.late_value = journey.map(|journey| journey.example);
+        }
 
         // The topology is no reason for too many messages, unless it offers several routes.
         let may_matter = latency.is_some() || breakdown.is_some_and(|it| it.has_detours());
@@ -77,11 +76,16 @@ impl ExplainedRun {
                 self.options.nodes.topology.name()
             );
         }
-        paragraphs
+        self.missed_limits = paragraphs;
     }
 
     /// Says what the late values typically spent their time on, without a final full stop.
-    fn explain_latency(&self, values: &Values<'_>, check: Check) -> String {
+    fn explain_latency(
+        &self,
+        values: &Values<'_>,
+        journey: Option<TypicalJourney>,
+        check: Check,
+    ) -> String {
         if let Some([early, late]) = values.find_growing_backlog() {
             return format!(
                 "the nodes fall ever further behind: early in the run they held values for up to \
@@ -91,11 +95,10 @@ impl ExplainedRun {
             );
         }
 
-        let late_values = self.list_late_values(check);
-        let Some(journey) = values.find_typical_journey(&late_values) else {
+        let Some(journey) = journey else {
             return "the testbed cannot follow the late values through the nodes' messages".into();
         };
-        let subject = match (check.metric, late_values.len()) {
+        let subject = match (check.metric, self.list_late_values(check).len()) {
             (Metric::Median, _) => "a typical value".into(),
             (_, 1) => "the slowest value".into(),
             (_, count) => format!("the {count} slowest values typically"),
@@ -113,8 +116,10 @@ impl ExplainedRun {
 
     fn describe_route(&self, journey: &TypicalJourney) -> String {
         let mut text = format!(
-            "took {} to the last node: {} on the wire, and {} per hop held by the nodes",
+            "took {} to the last node (see value {}): {} on the wire, and {} per hop held by the \
+             nodes",
             plural(journey.hops, "hop"),
+            journey.example,
             duration(journey.on_wire),
             duration(journey.held_per_hop)
         );

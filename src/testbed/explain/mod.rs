@@ -44,7 +44,9 @@ pub struct ExplainedRun {
     pub causes: Vec<Cause>,
     /// Where the messages and the time went, a paragraph each, if they are over their limits.
     pub missed_limits: Vec<String>,
-    /// The command that traces a value whose latency is typical of a missed limit.
+    /// The value that `missed_limits` names as typical of a high latency.
+    pub late_value: Option<i64>,
+    /// The command that traces that value.
     pub trace_command: Option<String>,
     /// What the messages between nodes were for. Only set if they are over their limit, or if
     /// values can be recognised in them and the node is a user's or misses a limit.
@@ -94,6 +96,7 @@ impl From<RunResult> for ExplainedRun {
             result,
             causes: Vec::new(),
             missed_limits: Vec::new(),
+            late_value: None,
             trace_command: None,
             breakdown: None,
             messages_before_crashes: BTreeMap::new(),
@@ -123,11 +126,8 @@ impl ExplainedRun {
         this.log_dir = Some(dir.into());
 
         let command = trace_command(dir);
-        if let Some(late) = this.find_late_value() {
-            this.trace_command = Some(format!("{command} {}", late.value));
-        }
-
         this.analyse_recording(dir, &command);
+        this.trace_command = this.late_value.map(|value| format!("{command} {value}"));
         this
     }
 
@@ -196,7 +196,7 @@ impl ExplainedRun {
             .iter()
             .any(|it| it.metric == Metric::Messages);
         self.breakdown = (is_over || breakdown.is_exact()).then_some(breakdown);
-        self.missed_limits = self.explain_limits(&values);
+        self.explain_limits(&values);
 
         if let Some(end) = sample_end
             && let Some(last) = self.missed_limits.last_mut()

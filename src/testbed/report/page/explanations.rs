@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::data::{Member, list, string, strings};
-use super::findings::late_value;
 use super::lines::MAX_LINES;
 use super::pack::pack;
 use crate::explain::ExplainedRun;
@@ -90,7 +89,7 @@ fn likely_items(result: &ExplainedRun, wrong: &[String]) -> Vec<String> {
         .map(|(node, _)| format!("{node}{LAST_READ}"));
     let mut seen = BTreeSet::new();
     causes
-        .chain(late_value(result))
+        .chain(result.late_value.map(|value| value.to_string()))
         .chain(stale_readers)
         .chain(wrong.iter().cloned())
         .chain(slowest_values(result))

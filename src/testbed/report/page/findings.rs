@@ -29,18 +29,13 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
         let cause = causes.position(|cause| result.warn_about(cause) == *text);
         encode_warning(text, cause)
     });
+    let late_value = result.late_value.map(|value| value.to_string());
     vec![
         ("warnings", list(warnings)),
         ("remarks", strings(&remarks)),
         ("missed_limits", strings(&result.missed_limits)),
-        ("late_values", strings(late_value(result).as_slice())),
+        ("late_values", strings(late_value.as_slice())),
     ]
-}
-
-/// The value that stands for a missed latency limit: the last word of the command that traces it.
-pub fn late_value(result: &ExplainedRun) -> Option<String> {
-    let (_, value) = result.trace_command.as_ref()?.rsplit_once(' ')?;
-    Some(value.into())
 }
 
 /// The same members for a run that ended before it could be checked, and `has_ended_early`.

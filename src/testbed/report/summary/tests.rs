@@ -348,15 +348,14 @@ fn a_median_is_not_excused_if_the_values_that_met_no_stall_miss_it() {
     };
     let run = explain(&Options::new(Job::Efficient), counts, stable(&times));
     run.verdict_line()
-        .assert_starts_with("FAIL: median latency");
+        .assert_starts_with("FAIL: meets 3e; misses 3d: median latency");
 }
 
 #[test]
 fn the_warning_about_stalls_names_the_limit_that_they_explain() {
     let text = measured(&frequent_stalls(), 2.0, 500, 900).verdict_text(BRIEF);
-    text.assert_contains(
-        "may explain the maximum latency, but not the failure below\nFAIL: median",
-    );
+    text.assert_contains("may explain the maximum latency, but not the failure. Even a brief");
+    text.assert_contains("\nFAIL: meets 3e; misses 3d: median");
 }
 
 #[test]

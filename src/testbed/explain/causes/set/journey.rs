@@ -16,6 +16,8 @@ const MAIN_SHARE: f64 = 0.6;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TypicalJourney {
     pub hops: usize,
+    /// Of the values with that many hops, the one whose trip is closest to the median.
+    pub example: i64,
     pub on_wire: Duration,
     /// The time that the nodes [held](super::route) the value, divided by its hops.
     pub held_per_hop: Duration,
@@ -45,6 +47,10 @@ impl Journey {
         self.route.iter().map(Step::time_on_wire).sum()
     }
 
+    fn trip(&self) -> Duration {
+        self.time_on_wire() + self.time_held()
+    }
+
     fn read_lag(&self) -> Duration {
         let last_miss = self.value.known + self.value.latency;
         let has_missed = !self.value.latency.is_zero();
@@ -59,13 +65,18 @@ impl Values<'_> {
     pub fn find_typical_journey(&self, values: &[StableItem]) -> Option<TypicalJourney> {
         let journeys: Vec<Journey> = values.iter().filter_map(|it| self.follow(it)).collect();
         let median = |measure: fn(&Journey) -> Duration| median_of(&journeys, measure);
+        let hops = median_of(&journeys, |it| it.route.len())?;
+        let trip = median(Journey::trip)?;
 
+        let alike = journeys.iter().filter(|it| it.route.len() == hops);
+        let example = alike.min_by_key(|it| it.trip().abs_diff(trip))?;
         Some(TypicalJourney {
-            hops: median_of(&journeys, |it| it.route.len())?,
+            hops,
+            example: example.value.value,
             on_wire: median(Journey::time_on_wire)?,
             held_per_hop: median(|it| it.time_held() / it.route.len() as u32)?,
             main_holder: find_main_holder(&journeys),
-            trip: median(|it| it.time_on_wire() + it.time_held())?,
+            trip,
             stable_latency: median(|it| it.value.latency)?,
             unheld_latency: median(|it| it.value.latency.saturating_sub(it.time_held()))?,
             read_lag: median(Journey::read_lag)?,

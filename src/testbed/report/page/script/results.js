@@ -43,7 +43,7 @@ const namedValues = new Set(
 );
 
 // Matches a value in a sentence: "value 7", or one in a list such as "lost: 7, 9 and 12 more".
-const VALUE_NAME = /(\b[Vv]alue,? -?\d+\b|(?<=: (?:-?\d+, )*)-?\d+(?=, | and | \(|$))/;
+const VALUE_NAME = /(\b[Vv]alue -?\d+\b|(?<=: (?:-?\d+, )*)-?\d+(?=, | and | \(|$))/;
 
 /**
  * Splits a finding into plain strings, and links for the values that it names.
