@@ -67,7 +67,7 @@ fn a_script_saved_on_windows_is_diagnosed() {
 }
 
 #[test]
-fn a_failure_quotes_a_log_in_any_language_only_if_it_reports_trouble() {
+fn a_failure_quotes_a_log_in_any_language_unless_it_is_routine() {
     let run = |name, start: &str| {
         let node = shell_node(r#"*) body='"type":"echo_ok","echo":"wrong"' ;;"#);
         let node = write_node(name, &format!("{start}\n{node}"));
@@ -120,4 +120,15 @@ fn a_node_that_computes_through_init_is_called_slow() {
     let text = fail_with_script(&empty_dir("computes"), script, ECHO);
     text.assert_contains_all(&["the process is slow", "of CPU time"]);
     text.assert_lacks("flush");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_run_that_only_misses_a_limit_quotes_no_log() {
+    let flood = quote(env!("CARGO_BIN_EXE_flood"));
+    let node = write_node("limit-log", &format!("echo 'no cache' >&2; exec {flood}"));
+    let args = format!("efficient --topology line --time-limit 4 --quiet 4 --verbose --bin {node}");
+    let stdout = run(1, "limit-log", &args).stdout;
+    stdout.assert_contains("over the limit");
+    stdout.assert_lacks("no cache");
 }

@@ -1,5 +1,6 @@
 //! Evidence from the nodes' logs that needs more than a [`Diagnosis`].
 
+use std::cmp::Reverse;
 use std::path::PathBuf;
 
 use hubcast::message::clip;
@@ -9,7 +10,7 @@ use crate::nodes::diagnosis::{Diagnosis, Excerpt, is_fatal};
 use crate::nodes::log_path;
 use crate::recording::reader::{Party, Recorded};
 
-/// How many bytes of all logs together are searched for reports of trouble.
+/// How many bytes of all logs together are searched for lines to quote.
 const MAX_SEARCHED: u64 = 32 << 20;
 
 /// A node's log.
@@ -31,7 +32,8 @@ impl ExplainedRun {
         all.into_iter()
     }
 
-    /// The first log that reports trouble, in the order of the [diagnoses](Self::diagnoses).
+    /// The log most likely to show trouble. Ties go by the order of the
+    /// [diagnoses](Self::diagnoses).
     pub fn find_troubled_log(&self) -> Option<&Log> {
         let dir = self.log_dir.as_ref()?;
         let budget = MAX_SEARCHED / self.options.nodes.count as u64;
@@ -48,7 +50,8 @@ impl ExplainedRun {
         let find = || {
             self.diagnoses()
                 .map(read)
-                .find(|log| !log.excerpt.is_empty())
+                .filter(|log| log.excerpt.variety() > 0)
+                .min_by_key(|log| Reverse((log.excerpt.has_complaint(), log.excerpt.variety())))
         };
         self.log.get_or_init(find).as_ref()
     }

@@ -85,7 +85,7 @@ pub fn is_echo(entry: &str) -> bool {
 }
 
 /// Whether `remark`, the text around a logged `message`, says that something went wrong.
-fn is_complaint(remark: &str, message: &str) -> bool {
+pub fn is_complaint(remark: &str, message: &str) -> bool {
     // "Error" may be the message's type, a logger's way to reach stderr, or an empty variable.
     let is_error_message = has_any_word(message, "error");
     let is_log_level = remark.contains("ERROR") && has_any_word(remark, "received sent");

@@ -1,17 +1,19 @@
-//! The lines of a node's log that report trouble: the evidence for a language that has no parser.
+//! A node's log without start-up lines and copies of messages: the evidence for a language that has
+//! no parser.
 //!
-//! They are read from disk once a run has failed. Sorting the lines as they arrive would slow down
+//! It is read from disk once a run has failed. Sorting the lines as they arrive would slow down
 //! a node that logs every message.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use hubcast::message::clip;
 
-use super::echoes::{is_continuation, is_echo};
-use super::vocabulary::{has_any_word, reports_trouble};
-use super::{Diagnosis, join_lines};
+use super::echoes::{is_complaint, is_continuation, is_echo};
+use super::vocabulary::{has_any_word, split_words};
+use super::{DUMP_HEADING, Diagnosis, join_lines};
 use crate::support::terminal::strip_controls;
 
 /// The most lines in an excerpt, so that it leaves room for a timeline.
@@ -20,9 +22,36 @@ const MAX_LINES: usize = 6;
 /// The words that introduce a stack trace below an error.
 const STACK_HEADINGS: &str = "stack callstack stacktrace traceback backtrace";
 
-/// The first different lines that report trouble, clipped, and how often each was logged.
+/// The words with which a node announces that it is up, and who its peers are.
+const START_UP: &str = "init initialized initialised initializing initialising started starting \
+                        listening ready topology neighbors neighbours";
+
+/// The entries of a log that differ only in their numbers and punctuation.
+#[derive(Clone, Debug, PartialEq)]
+struct Group {
+    /// The lines of the first entry, clipped.
+    lines: Vec<String>,
+    count: usize,
+    is_complaint: bool,
+}
+
+impl Group {
+    fn is_start_up(&self) -> bool {
+        self.count == 1 && !self.is_complaint && has_any_word(&self.lines[0], START_UP)
+    }
+
+    fn quote(&self) -> Vec<String> {
+        let mut lines = Vec::from_iter(self.lines.iter().map(|line| line.replace('\t', "  ")));
+        if self.count > 1 {
+            lines[0] += &format!(" ({} like this)", self.count);
+        }
+        lines
+    }
+}
+
+/// What a node has logged: complaints first, and then the rarest entries.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Excerpt(Vec<(String, usize)>);
+pub struct Excerpt(Vec<Group>);
 
 impl Excerpt {
     /// Searches as much of the log at `path` as `diagnosis` has seen. If that is over `budget`
@@ -33,40 +62,59 @@ impl Excerpt {
             .unwrap_or_default()
     }
 
-    /// Finds the reports of trouble in `log`. A copy of a message is never one.
     pub(super) fn of(log: impl BufRead) -> Excerpt {
-        let is_evidence = |entry: &Vec<String>| {
-            let text = join_lines(entry);
-            reports_trouble(&text) && !is_echo(&text)
-        };
+        let mut groups = group_entries(log);
+        groups.retain(|group| !group.is_start_up());
 
-        let mut counted: Vec<(String, usize)> = Vec::new();
-        for line in read_entries(log).filter(is_evidence).flatten() {
-            let line = clip(&line);
-            if let Some((_, count)) = counted.iter_mut().find(|(known, _)| *known == line) {
-                *count += 1;
-            } else if counted.len() < MAX_LINES {
-                counted.push((line, 1));
-            }
-        }
-        Excerpt(counted)
+        groups.sort_by_key(|group| (!group.is_complaint, group.count));
+        groups.truncate(MAX_LINES);
+        Excerpt(groups)
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+    /// The number of different entries.
+    pub fn variety(&self) -> usize {
+        self.0.len()
     }
 
-    /// The lines to show, with their counts.
+    /// Whether an entry reads as if something went wrong.
+    pub fn has_complaint(&self) -> bool {
+        self.0.iter().any(|group| group.is_complaint)
+    }
+
+    /// The lines to show, with their counts. A complaint is not padded with repeated chatter.
     pub fn quote(&self) -> Vec<String> {
-        let quote = |(line, count): &(String, usize)| {
-            let line = line.replace('\t', "  ");
-            match count {
-                1 => line,
-                _ => format!("{line} ({count} times)"),
-            }
-        };
-        self.0.iter().map(quote).collect()
+        let is_chatter = |group: &Group| !group.is_complaint && group.count > 1;
+        self.0
+            .iter()
+            .filter(|group| !(self.has_complaint() && is_chatter(group)))
+            .flat_map(Group::quote)
+            .take(MAX_LINES)
+            .collect()
     }
+}
+
+/// Groups the entries of `log` by their words, in order of appearance. Skips copies of messages.
+fn group_entries(log: impl BufRead) -> Vec<Group> {
+    let mut groups: Vec<Group> = Vec::new();
+    let mut indices = BTreeMap::new();
+    for entry in read_entries(log) {
+        let text = join_lines(&entry);
+        if is_echo(&text) {
+            continue;
+        }
+
+        let words: String = split_words(&text).collect();
+        let index = *indices.entry(words).or_insert(groups.len());
+        match groups.get_mut(index) {
+            Some(group) => group.count += 1,
+            None => groups.push(Group {
+                lines: entry.iter().map(|line| clip(line)).collect(),
+                count: 1,
+                is_complaint: is_complaint(&text, ""),
+            }),
+        }
+    }
+    groups
 }
 
 /// Reads up to `budget` of a file's first `length` bytes: whole lines, from both ends.
@@ -89,12 +137,13 @@ fn read_ends(path: &Path, length: u64, budget: u64) -> io::Result<Vec<u8>> {
 }
 
 /// Reads a log's entries: single lines, or the several lines of a value or of an error with its
-/// stack trace. Blank lines and control codes are dropped.
+/// stack trace. Blank lines, control codes and the goroutine dump are dropped.
 fn read_entries(log: impl BufRead) -> impl Iterator<Item = Vec<String>> {
     let mut lines = log
         .split(b'\n')
         .map_while(Result::ok)
         .map(|line| strip_controls(String::from_utf8_lossy(&line).trim_end()))
+        .take_while(|line| line != DUMP_HEADING)
         .filter(|line| !line.is_empty())
         .peekable();
 

@@ -46,6 +46,9 @@ const MAX_SEARCHED: usize = 500;
 /// The byte that starts a terminal's colour code.
 const ESCAPE: u8 = 0x1b;
 
+/// The first line of the goroutine dump that the testbed asks for.
+const DUMP_HEADING: &str = "SIGQUIT: quit";
+
 /// How the lines start that Node.js prints after any fatal error, and Rust after a panic.
 const FOOTERS: [&str; 3] = [
     "Node.js v",
@@ -326,6 +329,6 @@ fn quote_last_lines(lines: &[String], fatal_line: Option<usize>) -> String {
 /// The lines of a log that can be evidence: all but the copies of messages, and the goroutine dump
 /// that the testbed asked for. `text_of` returns a line's text.
 pub fn select_evidence<T>(log: &[T], text_of: impl Fn(&T) -> &str) -> Vec<&T> {
-    let dump = log.iter().position(|line| text_of(line) == "SIGQUIT: quit");
+    let dump = log.iter().position(|line| text_of(line) == DUMP_HEADING);
     remove_echoes(&log[..dump.unwrap_or(log.len())], text_of)
 }

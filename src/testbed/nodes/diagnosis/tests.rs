@@ -371,14 +371,34 @@ fn a_thrown_object_is_quoted_as_a_whole() {
 }
 
 #[test]
-fn an_excerpt_has_only_the_lines_that_report_trouble() {
+fn an_excerpt_has_all_but_start_up_lines_and_copies_of_messages() {
+    let quote = |log: &str| Excerpt::of(log.as_bytes()).quote();
     let copies = "got {\n  src: 'c1',\n  body: {}\n}\nSent {\"src\":\"n0\",\"type\":\"error\"}\n";
-    let rounds: String = (0..50).map(|round| format!("round {round}\n")).collect();
-    let routine = format!("Node n0 initialized\n{rounds}{copies}");
-    assert!(Excerpt::of(routine.as_bytes()).is_empty());
+    let routine = format!("starting\nNode n0 initialized\nMy neighbors are [n1]\n{copies}");
+    assert_eq!(quote(&format!("{routine}SIGQUIT: quit\nPC=0x1\n")), [""; 0]);
 
-    let log = format!("{routine}Thread 1 killed\n\tin gossip\nfailed\n{routine}failed");
-    let expected = ["Thread 1 killed", "  in gossip", "failed (2 times)"];
+    for line in [
+        "'list' object has no attribute 'add'",
+        "'seen'",
+        "not ready",
+    ] {
+        assert_eq!(quote(&format!("{routine}{line}\n")), [line]);
+    }
+    assert_eq!(
+        quote(&"'topology'\n".repeat(2)),
+        ["'topology' (2 like this)"]
+    );
+}
+
+#[test]
+fn chatter_does_not_crowd_a_rare_line_out_of_an_excerpt() {
+    let rounds: String = (0..50).map(|round| format!("round {round}\n")).collect();
+    let log = format!("{rounds}Thread 1 killed\n\tin gossip\n");
+    let expected = ["Thread 1 killed", "  in gossip", "round 0 (50 like this)"];
+    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+
+    let log = format!("{log}failed\nfailed");
+    let expected = ["failed (2 like this)", "Thread 1 killed", "  in gossip"];
     assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
 }
 

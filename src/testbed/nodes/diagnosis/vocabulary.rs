@@ -20,11 +20,6 @@ const ERROR_WORDS: [&str; 16] = [
     "panic",
 ];
 
-/// More words for trouble, most of them from runtimes that report the death of a thread.
-const TROUBLE_WORDS: &str = "killed terminated died crashed aborted panicked fatal uncaught \
-                             unhandled traceback backtrace stacktrace callstack deadlock \
-                             overflow refused denied warn warning";
-
 /// The runs of letters in `text`.
 pub fn split_words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_alphabetic())
@@ -39,15 +34,6 @@ pub fn has_any_word(text: &str, words: &str) -> bool {
 /// Whether a word marks its line as an error.
 pub fn is_error_word(word: &str) -> bool {
     ERROR_WORDS.iter().any(|it| it.eq_ignore_ascii_case(word))
-}
-
-/// Whether a log entry says that something went wrong.
-pub fn reports_trouble(entry: &str) -> bool {
-    let is_trouble = |word: &str| {
-        is_error_word(word) || is_exception_name(word) || has_any_word(word, TROUBLE_WORDS)
-    };
-    // Go prints the absence of an error as `err=<nil>`.
-    !entry.contains("<nil>") && split_words(entry).any(is_trouble)
 }
 
 /// Whether a word looks like the type of an exception.

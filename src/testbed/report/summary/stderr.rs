@@ -33,12 +33,9 @@ impl ExplainedRun {
             return bugs.map(|text| paragraph(Rank::Cause, text)).collect();
         }
 
-        // Stderr is the main evidence if the recorded messages do not explain the failure, or if
-        // their first explanation is that requests timed out. Otherwise a paragraph is only a
-        // detail, unless it is likely to be relevant.
-        let is_main_evidence = self.causes.first().is_none_or(|cause| cause.is_hang);
+        // A paragraph is only a detail, unless it is likely to be relevant.
         let rank_of = |is_relevant: bool| {
-            if is_main_evidence || is_relevant {
+            if self.is_stderr_main_evidence() || is_relevant {
                 Rank::Cause
             } else {
                 Rank::Detail
@@ -63,6 +60,12 @@ impl ExplainedRun {
         parts
     }
 
+    /// Whether the recorded messages do not explain the failure, or first of all say that requests
+    /// timed out. They always explain a missed limit.
+    fn is_stderr_main_evidence(&self) -> bool {
+        !self.ranking().has_only_limits() && self.causes.first().is_none_or(|cause| cause.is_hang)
+    }
+
     /// Describes the signs of a bug that matter even if a busy machine explains the failure: a
     /// possible deadlock, which causes timeouts on any machine, and an uncaught exception.
     fn describe_bugs_despite_stalls(&self) -> Vec<String> {
@@ -75,13 +78,13 @@ impl ExplainedRun {
         bugs
     }
 
-    /// Names a node's log, and quotes the lines that report trouble. Returns `None` if there are
-    /// none, or if stderr shows a race, stuck goroutines or an error, which say more.
+    /// Names a node's log, and quotes an excerpt. Returns `None` if the run only missed a limit, or
+    /// if stderr shows a race, stuck goroutines or an error, which say more.
     pub fn quote_log(&self, layout: Layout) -> Option<Part> {
         let has_better_evidence = self.describe_race().is_some()
             || self.describe_stuck_goroutines().is_some()
             || self.describe_logged_error().is_some();
-        if has_better_evidence {
+        if has_better_evidence || self.ranking().has_only_limits() {
             return None;
         }
 
@@ -94,7 +97,14 @@ impl ExplainedRun {
             let indent = QUOTE_INDENT + own_indent;
             text += &layout.paragraph(indent, indent + 2, line.trim_start());
         }
-        Some(Rank::Quote.of(text))
+
+        // Lines that may be harmless must not take the room of a timeline.
+        let rank = if self.is_stderr_main_evidence() || log.excerpt.has_complaint() {
+            Rank::Quote
+        } else {
+            Rank::Detail
+        };
+        Some(rank.of(text))
     }
 
     /// Quotes the last message that a node got before the uncaught error that is reported.
