@@ -151,6 +151,7 @@ fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layou
         parts.extend(describe_failure(&nodes, layout));
     }
 
+    parts.push(screen::suggest_verbose());
     let reports = nodes.iter().flat_map(|node| &node.report);
     for (label, path) in ["report:", ""].iter().zip(reports) {
         parts.push(Rank::Verdict.of(format!("{label:7} {}\n", path.display())));
@@ -213,7 +214,7 @@ fn describe_failure(nodes: &[Node; 2], layout: Layout) -> Vec<Part> {
     let mut parts = vec![Rank::Verdict.of(layout.labeled(worst.style(), worst.label(), &outcomes))];
     for Node { name, summary, .. } in nodes {
         // The node with the worse outcome gets the room first.
-        for mut part in summary.notes(name).chain(summary.brief.evidence.clone()) {
+        for mut part in summary.notes(name).chain(summary.evidence()) {
             if summary.outcome != worst && part.rank != Rank::Verdict {
                 part.rank = part.rank.max(Rank::Aside);
             }
@@ -314,6 +315,20 @@ mod tests {
             assert_eq!(text.matches("stalled").count(), 1, "in:\n{text}");
             assert_eq!(screen::height(&text), screen::height(&idle));
         }
+    }
+
+    #[test]
+    fn a_full_screen_keeps_the_stars_reasons_and_suggests_verbose() {
+        let options = run_options("efficient --virtual");
+        let mut counts = Counts::default();
+        counts.problems.add("a problem".into());
+        let run = ExplainedRun::from(RunResult::new(&options, counts, Verdict::default()));
+        let mut star = Summary::completed(&run, notes_width("star"));
+        star.brief.evidence = vec![Rank::Cause.of("evidence\n"); 30];
+
+        let text = report(&run, star, [Path::new("none"); 2], Layout::for_terminal());
+        text.assert_contains_all(&["\nstar: FAIL: a problem\n", "\nmore:   --verbose "]);
+        assert_eq!(screen::height(&text) + HEADLINE_LINES, screen::LINES);
     }
 
     #[test]

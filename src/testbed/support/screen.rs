@@ -8,8 +8,11 @@ pub const LINES: usize = 23;
 /// The lines that a timeline should aim for, to leave room for the verdict.
 pub const TIMELINE_LINES: usize = 12;
 
-/// The most lines that one [`Rank::Verdict`] or [`Rank::Cause`] part may use.
+/// The most lines that a sentence, such as a verdict or a cause, may use.
 pub const MAX_SENTENCE: usize = 7;
+
+/// The most lines for a [`Rank::Reason`], so that several leave room for their causes.
+const MAX_REASON: usize = 4;
 
 /// A line with this indent is part of a quotation.
 const QUOTE_INDENT: &str = "    ";
@@ -22,8 +25,12 @@ const CONTINUATION: &str = "             ";
 pub enum Rank {
     /// Always shown.
     Verdict,
+    /// The verdict of one of several runs, shortened if need be.
+    Reason,
     /// Says what went wrong, and is shortened if need be.
     Cause,
+    /// Says more about something that the screen has stated, and is shortened if need be.
+    Evidence,
     /// A sentence, then [indented](QUOTE_INDENT) lines that are shown only if they all fit.
     Quote,
     /// Messages or quoted output, shortened if need be.
@@ -34,17 +41,22 @@ pub enum Rank {
     Aside,
     /// Shown only with `--verbose`.
     Verbose,
+    /// Says how to see the rest, and is shown exactly if something is left out.
+    Notice,
 }
 
 impl Rank {
-    pub const ALL: [Rank; 7] = [
+    pub const ALL: [Rank; 10] = [
         Rank::Verdict,
+        Rank::Reason,
         Rank::Cause,
+        Rank::Evidence,
         Rank::Quote,
         Rank::Rows,
         Rank::Detail,
         Rank::Aside,
         Rank::Verbose,
+        Rank::Notice,
     ];
 
     /// Gives this rank to wrapped text that ends with a newline.
@@ -70,14 +82,35 @@ pub fn height(text: &str) -> usize {
     terminal::strip_controls(text).lines().map(rows).sum()
 }
 
+/// The notice for a command that has `--verbose`.
+pub fn suggest_verbose() -> Part {
+    Rank::Notice.of("more:   --verbose shows what this screen leaves out\n")
+}
+
 /// Joins the parts in full, however many screens they take.
 pub fn join_all(parts: &[Part]) -> String {
-    parts.iter().map(|part| part.text.as_str()).collect()
+    let shown = parts.iter().filter(|part| part.rank != Rank::Notice);
+    shown.map(|part| part.text.as_str()).collect()
 }
 
 /// Joins the parts, in order, so that they fit below the `used` lines that are already on the
-/// screen. The most important parts get their room first.
+/// screen. If more than blank lines must be left out, the [notice](Rank::Notice) says so.
 pub fn fit(parts: &[Part], used: usize) -> String {
+    let shown = share_room(parts, used);
+    let whole = join_all(parts);
+    if shown.split_whitespace().eq(whole.split_whitespace()) {
+        return shown;
+    }
+
+    let mut parts = parts.to_vec();
+    for notice in parts.iter_mut().filter(|part| part.rank == Rank::Notice) {
+        notice.rank = Rank::Verdict;
+    }
+    share_room(&parts, used)
+}
+
+/// Joins what fits of the parts. The most important ones get their room first.
+fn share_room(parts: &[Part], used: usize) -> String {
     let mut room = LINES.saturating_sub(used);
     let mut shown = vec![String::new(); parts.len()];
     for rank in Rank::ALL {
@@ -96,12 +129,13 @@ fn fit_part(part: &Part, room: usize) -> String {
     let text = &part.text;
     match part.rank {
         Rank::Verdict => shorten(text, MAX_SENTENCE),
-        Rank::Cause => shorten(text, room.min(MAX_SENTENCE)),
+        Rank::Reason => shorten(text, room.min(MAX_REASON)),
+        Rank::Cause | Rank::Evidence => shorten(text, room.min(MAX_SENTENCE)),
         Rank::Quote if height(text) <= room => text.clone(),
         Rank::Quote => shorten(&remove_quotation(text), room),
         Rank::Rows => shorten(text, room),
         Rank::Detail | Rank::Aside if height(text) <= room => text.clone(),
-        Rank::Detail | Rank::Aside | Rank::Verbose => String::new(),
+        Rank::Detail | Rank::Aside | Rank::Verbose | Rank::Notice => String::new(),
     }
 }
 
@@ -138,9 +172,10 @@ fn shorten(text: &str, max: usize) -> String {
         gap = rows.len() / 2;
         rows.remove(gap);
     }
-    if !rows.is_empty() {
-        rows.insert(gap, "  ...\n".into());
+    if rows.concat().trim().is_empty() {
+        return String::new();
     }
+    rows.insert(gap, "  ...\n".into());
     rows.concat()
 }
 
@@ -158,6 +193,26 @@ mod tests {
         fit(&parts, LINES - 7).assert_ends_with("row\n  log:\n    one\n    two\n");
         assert_eq!(fit(&parts, LINES - 3), parts[1].text);
         assert_eq!(fit(&parts, LINES - 2), "  log:\n");
+    }
+
+    #[test]
+    fn a_notice_gets_a_line_only_if_something_is_left_out() {
+        let parts = [
+            Rank::Detail.of("detail\n"),
+            Rank::Cause.of("\ncause\n"),
+            Rank::Detail.of("one\ntwo\n"),
+            Rank::Notice.of("more\n"),
+            Rank::Aside.of("\n"),
+        ];
+        assert_eq!(join_all(&parts), "detail\n\ncause\none\ntwo\n\n");
+        assert_eq!(fit(&parts, LINES - 5), "detail\n\ncause\none\ntwo\n");
+        assert_eq!(fit(&parts, LINES - 4), "detail\n\ncause\nmore\n");
+        assert_eq!(fit(&parts, LINES - 3), "\ncause\nmore\n");
+    }
+
+    #[test]
+    fn a_paragraph_is_not_shortened_to_a_blank_line_and_dots() {
+        assert_eq!(fit(&[Rank::Cause.of("\none\ntwo\n")], LINES - 2), "");
     }
 
     #[test]

@@ -118,9 +118,9 @@ impl Finished {
     /// The run's evidence and report, under its name if it is one of several runs.
     fn evidence(&self, run_count: usize) -> Vec<Part> {
         let name = paint(self.summary.outcome.style(), self.run.id);
-        let mut evidence = self.summary.brief.evidence.clone();
+        let mut evidence = Vec::from_iter(self.summary.evidence());
         if run_count > 1 {
-            evidence.insert(0, Rank::Cause.of(format!("{name} {}\n", self.run.title)));
+            evidence.insert(0, Rank::Evidence.of(format!("{name} {}\n", self.run.title)));
         }
         if let Some(path) = &self.report {
             evidence.push(Rank::Verdict.of(format!("report: {}\n", path.display())));
@@ -196,6 +196,7 @@ fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> 
     parts.push(Rank::Verbose.of(describe_pairs(&runs)));
     parts.push(Rank::Detail.of(describe_programs(challenges, &runs)));
     parts.extend(failures.evidence(results.len()));
+    parts.push(screen::suggest_verbose());
 
     // If everything failed, the rerun command would just repeat what the user typed.
     let mut passing = runs;
@@ -279,10 +280,10 @@ impl<'a> Failures<'a> {
         }
 
         // A few failures all keep their main reasons, even if the evidence has to make room.
-        let is_one_of_few = rank <= Rank::Cause && self.numbers.len() <= MAX_REASONS;
+        let is_one_of_few = rank <= Rank::Evidence && self.numbers.len() <= MAX_REASONS;
         let is_featured_challenge = self.featured.is_some_and(|it| it.number() == run.number());
         if is_one_of_few || is_featured_challenge {
-            rank.max(Rank::Cause)
+            rank.max(Rank::Reason)
         } else {
             rank.max(Rank::Detail)
         }

@@ -8,7 +8,7 @@ use crate::explain::ExplainedRun;
 use crate::nodes::stalls::Stall;
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::{Counts, KindCounts, Quantiles, RunResult, Timeout, limits};
-use crate::support::screen;
+use crate::support::screen::{self, Rank};
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
@@ -332,6 +332,39 @@ fn an_invalid_run_still_mentions_a_limit_that_it_misses() {
     };
     let text = show_as_challenge("3d", &Ok(invalid.into()));
     text.assert_contains("3d: problem: 56.00 messages per operation");
+}
+
+#[test]
+fn a_full_screen_keeps_every_reason_before_any_evidence() {
+    let show = |args: &str| {
+        let challenges = parse(args);
+        let mut summarize = |run: &Challenge| {
+            let options = run.options(&challenges).unwrap();
+            let mut result = ExplainedRun::from(with_messages(35.0, &options).unwrap());
+            if limits(&options).is_empty() {
+                let mut counts = Counts::default();
+                counts.problems.add("a value was lost".into());
+                result = RunResult::new(&options, counts, Verdict::default()).into();
+            } else {
+                result.missed_limits = vec![format!("where {}'s messages went\n.\n.", run.id)];
+            }
+
+            let mut summary = Summary::completed(&result, notes_width(run.id));
+            summary.brief.evidence = vec![Rank::Cause.of("evidence\n".repeat(7))];
+            summary
+        };
+        print_scoreboard(&challenges, Some("report.html"), &mut summarize).0
+    };
+
+    let text = show("3d 3e");
+    assert!(screen::height(&text) < 24, "over one screen:\n{text}");
+    text.assert_contains_all(&[
+        "where 3d's messages went",
+        "where 3e's messages went",
+        "\n3e-partition: FAIL: a value was lost\n",
+        "\nmore:   --verbose ",
+    ]);
+    show("3d 3e --verbose").assert_lacks("--verbose");
 }
 
 #[test]

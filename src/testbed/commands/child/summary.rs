@@ -111,6 +111,12 @@ impl Summary {
         self.brief.reasons.iter().map(format)
     }
 
+    /// The run's evidence. It gives way to the reasons, of this run and of any other.
+    pub fn evidence(&self) -> impl Iterator<Item = Part> {
+        let lower = |part: &Part| part.rank.max(Rank::Evidence).of(&part.text);
+        self.brief.evidence.iter().map(lower)
+    }
+
     /// The summary as one line of JSON.
     pub fn encode(&self) -> String {
         let column = &self.column;

@@ -59,14 +59,18 @@ impl ExplainedRun {
         }
     }
 
-    /// Where the messages and the time went. That gives way to the evidence for a worse problem.
+    /// Where the messages and the time went. That gives way to the evidence for a worse problem,
+    /// and to the finding that the nodes were short of CPU time.
     pub(super) fn rank_missed_limits(&self, layout: Layout) -> Vec<Part> {
         let leading_kind = self.ranking().kinds().next();
-        let rank = if leading_kind.is_some_and(FindingKind::is_limit) {
-            Rank::Cause
-        } else {
+        let rank = if !leading_kind.is_some_and(FindingKind::is_limit) {
             Rank::Detail
+        } else if self.describe_cpu_usage().is_some() {
+            Rank::Evidence
+        } else {
+            Rank::Cause
         };
+
         let paragraphs = self.missed_limits.iter();
         paragraphs
             .map(|text| rank.of(layout.indented(text)))

@@ -46,6 +46,7 @@ impl ExplainedRun {
             section.text.push('\n');
         }
         sections.extend(self.verdict_parts(layout));
+        sections.push(screen::suggest_verbose());
 
         if layout.is_verbose || self.exits_successfully() {
             return screen::join_all(&sections);
