@@ -18,6 +18,7 @@ mod node_arguments;
 mod old_journals;
 mod open_files;
 mod own_programs;
+mod previous_run;
 mod quoted_text;
 mod recording;
 mod reports;

@@ -5,7 +5,7 @@
 //! in the [list of runs](crate::report::store::index).
 
 use std::hash::{BuildHasher, RandomState};
-use std::io;
+use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
@@ -18,8 +18,8 @@ use crate::nodes::{file_limit, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
 use crate::report::maelstrom::{INVALID, last_line};
-use crate::report::store::RunDir;
 use crate::report::store::entry::{Entry, Status};
+use crate::report::store::{RunDir, previous};
 use crate::report::summary::Layout;
 use crate::report::{self, page, settings};
 use crate::run::options::{Job, OPTIONS, Options};
@@ -88,10 +88,10 @@ fn print_argument_notes(options: &Options) {
 fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     let layout = Layout::for_stdout(options);
     print(&settings::headline(options, layout));
-    if !options.virtual_time {
-        // Reject a bad path to the node program before creating a directory.
-        find_node(options)?;
-    }
+
+    // Reject a bad path to the node program before creating a directory.
+    let program = find_node_unless_in_memory(options)?;
+    print_previous_run(options, program.as_deref());
 
     // The checkers assume that nodes start empty, so journals from an earlier run can cause a
     // failure. The warning is printed before the run, and again after a failure.
@@ -127,6 +127,16 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         print_maelstrom_ending(options, &result, &dir.path)?;
     }
     Ok(is_success)
+}
+
+/// Prints the figures of the [previous] run with these options, before this run replaces or evicts
+/// it. They go to stderr, so that the same seed still gives the same stdout.
+fn print_previous_run(options: &Options, program: Option<&Path>) {
+    if let Some(fingerprint) = previous::fingerprint(options, program)
+        && let Some(line) = previous::describe(&caller::runs_dir(), &fingerprint)
+    {
+        let _ = io::stderr().write_all(line.as_bytes());
+    }
 }
 
 /// Prints the report of the run in `dir`, after the comparison with the star if there is one.
@@ -276,7 +286,7 @@ pub fn report_abort(
         // printed before the run, and is only needed here for its height.
         let headline = settings::headline(options, layout);
         let used_lines = screen::height(&(headline + &verdict + &ending));
-        print_abort(&details, used_lines);
+        print_abort(&details, used_lines + previous::reserved_lines(options));
     }
     print(&ending);
     Ok(false)
@@ -341,16 +351,11 @@ pub fn execute(options: &Options, command: &str, dir: &RunDir) -> Result<Explain
 /// Executes a run in `dir`, replacing the files of any earlier run there. Also writes the run's
 /// entry for the list of runs, under the name `command`: first as running, then with the outcome.
 pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<ExplainedRun, Failure> {
-    // Reject a bad path to the node program before deleting the earlier run's files. Nodes that are
-    // simulated in this process need no program.
-    let is_in_memory = options.virtual_time && !options.maelstrom;
-    let program = if is_in_memory {
-        None
-    } else {
-        Some(find_node(options)?)
-    };
+    // Reject a bad path to the node program before deleting the earlier run's files.
+    let program = find_node_unless_in_memory(options)?;
 
-    let entry = Entry::new(command, options.nodes.bin.as_deref());
+    let mut entry = Entry::new(command, options.nodes.bin.as_deref());
+    entry.fingerprint = previous::fingerprint(options, program.as_deref());
     let result = match program.as_deref() {
         Some(program) if options.maelstrom => {
             // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
@@ -371,6 +376,9 @@ pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<Explai
         Ok(result) => Status::of(result),
         Err(failure) => status_after_failure(failure),
     };
+    if let Ok(result) = &result {
+        entry.figures = previous::format_figures(result);
+    }
     let recorded = entry.write(dir, status);
     let result = result?;
     recorded?;
@@ -539,6 +547,12 @@ fn path_hint(name: &Path) -> Option<String> {
         None if name.contains('/') => None,
         None => find(&name).map(|path| format!("; --bin needs a path, such as {path}")),
     }
+}
+
+/// Like [`find_node`], but `None` for nodes that are simulated in this process.
+fn find_node_unless_in_memory(options: &Options) -> Result<Option<PathBuf>, Failure> {
+    let is_in_memory = options.virtual_time && !options.maelstrom;
+    (!is_in_memory).then(|| find_node(options)).transpose()
 }
 
 /// The executable for a run. `flood` and `star` fall back to the binaries next to hubcast.

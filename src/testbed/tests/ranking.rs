@@ -178,7 +178,9 @@ fn flood() -> Flood {
 /// The screen of a single run, which must fit the terminal if the run fails.
 fn show(result: &ExplainedRun) -> String {
     let text = result.report(Layout::for_terminal());
-    assert!(screen::height(&text) < 20, "too long:\n{text}");
+    let headline = crate::report::settings::headline(&result.options, Layout::for_terminal());
+    let whole = format!("{headline}{text}report: report.html\n");
+    assert!(screen::height(&whole) < 24, "too long:\n{whole}");
     text
 }
 

@@ -3,7 +3,8 @@
 //! The entry is a file in the run's directory, so it is moved, replaced and deleted with the run:
 //!
 //! ```text
-//! {"command":"test -w echo","program":"node.py","started_ms":1797571102123,"status":"PASS"}
+//! {"command":"test -w echo","program":"node.py","started_ms":1797571102123,"status":"PASS",
+//!  "fingerprint":null,"figures":null}
 //! ```
 
 use std::fs::{self, File};
@@ -73,7 +74,7 @@ impl Status {
     }
 }
 
-/// What the list of runs says about a run, apart from its figures.
+/// What the store knows about a run, apart from its results.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Entry {
     /// The words after `hubcast` or `./run.sh` that start such a run, quoted for the shell.
@@ -83,6 +84,10 @@ pub struct Entry {
     /// The Unix time, in whole milliseconds.
     pub started: Duration,
     pub status: Status,
+    /// Identifies the options of a run that [a later one](super::previous) may be compared with.
+    pub fingerprint: Option<String>,
+    /// What that comparison shows; `None` until the run has a result.
+    pub figures: Option<String>,
 }
 
 impl Entry {
@@ -93,6 +98,8 @@ impl Entry {
             program: Some(describe_program(program)),
             started: timestamp::now(),
             status: Status::Running,
+            fingerprint: None,
+            figures: None,
         }
     }
 
@@ -103,12 +110,14 @@ impl Entry {
     /// [`Failure`] if the file cannot be written.
     pub fn write(&self, dir: &Path, status: Status) -> Result<(), Failure> {
         let string = |text: &str| Json::String(text.to_owned().into());
-        let program = self.program.as_deref().map_or(Json::Null, string);
+        let optional = |text: &Option<String>| text.as_deref().map_or(Json::Null, string);
         let members = [
             ("command", string(&self.command)),
-            ("program", program),
+            ("program", optional(&self.program)),
             ("started_ms", Json::Int(self.started.as_millis() as i64)),
             ("status", string(status.label())),
+            ("fingerprint", optional(&self.fingerprint)),
+            ("figures", optional(&self.figures)),
         ];
         let json = Json::Object(members.map(|(name, value)| (name.into(), value)).into());
 
@@ -128,6 +137,8 @@ impl Entry {
             program: text("program").map(String::from),
             started: Duration::from_millis(started),
             status: Status::from_label(text("status")?),
+            fingerprint: text("fingerprint").map(String::from),
+            figures: text("figures").map(String::from),
         })
     }
 }

@@ -164,7 +164,7 @@ pub fn render(store: &Path, base: &str) -> String {
 }
 
 /// Each run's path under `store` and its entry, newest first.
-fn find_runs(store: &Path) -> Vec<(String, Entry)> {
+pub(super) fn find_runs(store: &Path) -> Vec<(String, Entry)> {
     let mut paths = Vec::new();
     for name in names(store) {
         add_runs(store, &name, 0, &mut paths);

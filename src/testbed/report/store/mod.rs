@@ -20,6 +20,7 @@ pub mod entry;
 mod eviction;
 pub mod index;
 mod listing;
+pub mod previous;
 mod reconstruct;
 pub mod timestamp;
 

@@ -26,6 +26,8 @@ pub fn entry(store: &Path, run: &str, listed: Option<&Listed>) -> Entry {
         program: listed.and_then(|listed| listed.program.clone()),
         started: start_time(&dir, run).unwrap_or_default(),
         status: status(&dir, run, &results, listed),
+        fingerprint: None,
+        figures: None,
     }
 }
 

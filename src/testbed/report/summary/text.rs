@@ -2,15 +2,13 @@
 
 use super::Layout;
 use crate::explain::ExplainedRun;
+use crate::report::settings;
+use crate::report::store::previous;
 use crate::run::options::Job;
 use crate::run::result::KindCounts;
 use crate::support::screen::{self, Rank};
 use crate::support::words::plural;
 use crate::workloads::Role;
-
-/// The lines that a command prints around the report: two for the settings, a blank one, and the
-/// report's path.
-const SURROUNDING_LINES: usize = 4;
 
 /// The lines that `test` adds: a blank one, and Maelstrom's last.
 const MAELSTROM_ENDING: usize = 2;
@@ -51,15 +49,20 @@ impl ExplainedRun {
         if layout.is_verbose || self.exits_successfully() {
             return screen::join_all(&sections);
         }
+        screen::fit(&sections, self.count_surrounding_lines(layout))
+    }
 
-        // Leave room for the lines that the command prints around the report. The `test` command
-        // also ends with Maelstrom's last line.
-        let ending_lines = if self.options.job == Job::Test {
+    /// The lines that the command prints around the report: the headline, the previous run's
+    /// figures, the report's path, and Maelstrom's ending.
+    fn count_surrounding_lines(&self, layout: Layout) -> usize {
+        let options = &self.options;
+        let headline = screen::height(&settings::headline(options, layout));
+        let ending = if options.job == Job::Test {
             MAELSTROM_ENDING
         } else {
             0
         };
-        screen::fit(&sections, SURROUNDING_LINES + ending_lines)
+        headline + previous::reserved_lines(options) + 1 + ending
     }
 
     /// Counts the operations, the messages between nodes, and the items that went missing:
