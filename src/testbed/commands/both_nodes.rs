@@ -342,7 +342,7 @@ mod tests {
         slow_star.assert_lacks("PASS");
         slow_star.assert_contains_all(&[
             "277 ms      450 ms     400 ms over",
-            "\nFAIL: hubcast passed, star failed\nstar: FAIL: median latency of 450 ms",
+            "\nFAIL: hubcast passed, star failed\nstar: FAIL: meets 3e; misses 3d: median",
         ]);
 
         show(450, Some(303))

@@ -146,6 +146,7 @@ impl Case {
         let (_, verdict) = output.rsplit_once(&label).expect(&context);
 
         if self.outcome == Fail {
+            let verdict = verdict.replace("meets 3e; ", "");
             let end = verdict
                 .find("problem: ")
                 .or(verdict.find("; "))
