@@ -179,7 +179,8 @@ fn flood() -> Flood {
 /// The screen of a single run, which must fit the terminal if the run fails.
 fn show(result: &ExplainedRun) -> String {
     let text = result.report(Layout::for_terminal());
-    let headline = crate::report::settings::headline(&result.options, Layout::for_terminal());
+    let headline =
+        crate::report::summary::settings::headline(&result.options, Layout::for_terminal());
     let whole = format!("{headline}{text}report: report.html\n");
     assert!(screen::height(&whole) < 24, "too long:\n{whole}");
     text

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::lines::pack_lines;
 use crate::explain::{ExplainedRun, trace_command};
-use crate::report::settings::settings;
+use crate::report::summary::settings::settings;
 use crate::run::options::Options;
 use crate::run::result::{KindCounts, Limits, compared, limits};
 use crate::support::terminal::strip_controls;

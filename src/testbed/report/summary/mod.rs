@@ -7,6 +7,7 @@ mod figures;
 mod json;
 mod layout;
 mod reasons;
+pub mod settings;
 mod stalls;
 mod stderr;
 mod table;

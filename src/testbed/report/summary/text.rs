@@ -1,8 +1,7 @@
 //! The printed report: faults, metrics, a one-line summary, and the verdict.
 
-use super::Layout;
+use super::{Layout, settings};
 use crate::explain::ExplainedRun;
-use crate::report::settings;
 use crate::report::store::previous;
 use crate::run::options::Job;
 use crate::run::result::KindCounts;

@@ -162,7 +162,7 @@ impl ExplainedRun {
 
         if self.lacks_evidence && self.is_available() {
             let text = "Maelstrom would accept this run anyway, because its rules are less strict.";
-            Some(Rank::Cause.of(layout.indented(text)))
+            Some(Rank::Detail.of(layout.indented(text)))
         } else if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
             let text = "Maelstrom may accept this run, because it only checks the very last read.";
             Some(Rank::Detail.of(layout.indented(text)))

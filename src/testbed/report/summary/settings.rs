@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::summary::Layout;
+use super::Layout;
 use crate::run::options::{self, Job, Options};
 use crate::support::words::millis;
 use crate::support::words::{list, plural};
