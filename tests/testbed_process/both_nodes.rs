@@ -16,6 +16,7 @@ fn the_star_gets_the_same_partitions_and_its_own_directory() {
     let stdout = run_command(0, installed(&dir, "partition --virtual")).stdout;
     assert!(stdout.lines().count() < 24, "too long:\n{stdout}");
     stdout.assert_contains("\nreport: store/latest/report.html\n");
+    assert!(dir.join(stdout.lines().last().unwrap().trim()).exists());
 
     let run = dir.join("store/latest").canonicalize().unwrap();
     let of_star = PathBuf::from(format!("{}-star", run.display()));

@@ -306,8 +306,9 @@ pub fn shorten_paths(text: &str, dir: &Path) -> String {
 
     let dir = dir.display().to_string();
     let shorten = |word: &str| match word.strip_prefix(dir.as_str()) {
-        Some(rest) => format!("{}{rest}", latest.display()),
-        None => word.to_owned(),
+        // The star's directory only begins with the same name.
+        Some(rest) if !rest.starts_with('-') => format!("{}{rest}", latest.display()),
+        _ => word.to_owned(),
     };
     text.split_inclusive(char::is_whitespace)
         .map(shorten)
