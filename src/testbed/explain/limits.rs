@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::ExplainedRun;
 use super::causes::{TypicalJourney, Values};
+use crate::nodes::cpu::CpuUsage;
 use crate::run::result::{Check, Limits, Metric, Source, deciding};
 use crate::support::words::{duration, list, plural};
 use crate::workloads::StableItem;
@@ -15,7 +16,7 @@ use crate::workloads::StableItem;
 const MIN_DELAY: Duration = Duration::from_millis(20);
 
 /// A hop that takes this many times the network's latency has waited for the machine.
-const SLOW_HOP: f64 = 1.5;
+const SLOW_HOP: f64 = 1.25;
 
 /// The nodes use the suggested topology if they send values over this share of its links, and over
 /// no others.
@@ -105,19 +106,18 @@ impl ExplainedRun {
         };
 
         let mut sentences = vec![format!("{subject} {}", self.describe_route(&journey))];
-        if self.is_short_of_cpu(&journey) {
-            sentences.push("The CPUs could not keep up, which lengthens both times".into());
-        } else {
-            sentences.extend(self.blame_hops(&journey, check.metric));
-            sentences.extend(describe_reads(&journey));
+        let is_short_of_cpu = self.is_short_of_cpu(&journey);
+        if is_short_of_cpu {
+            sentences.push("Busy CPUs lengthened both times".into());
         }
+        sentences.extend(self.blame_hops(&journey, check.metric));
+        sentences.extend(describe_reads(&journey).filter(|_| !is_short_of_cpu));
         sentences.join(". ")
     }
 
     fn describe_route(&self, journey: &TypicalJourney) -> String {
         let mut text = format!(
-            "took {} to the last node (see value {}): {} on the wire, and {} per hop held by the \
-             nodes",
+            "took {} to the last node (see value {}): {} on the wire, and {} held per hop",
             plural(journey.hops, "hop"),
             journey.example,
             duration(journey.on_wire),
@@ -136,13 +136,22 @@ impl ExplainedRun {
         let expected = self.options.network.latency * journey.hops as u32;
         let is_delivery_late = journey.on_wire > expected.mul_f64(SLOW_HOP) + MIN_DELAY;
         let is_real = !self.options.virtual_time;
-        self.is_overloaded() || (is_real && is_delivery_late)
+        let is_bottleneck = self
+            .counts
+            .cpu
+            .as_ref()
+            .is_some_and(CpuUsage::is_bottleneck);
+        is_bottleneck || (is_real && is_delivery_late)
     }
 
-    /// Names the challenges whose limit on this metric is missed even without any time held.
+    /// Names the challenges whose limit on this metric is missed even without any time held, and
+    /// without late deliveries.
     fn blame_hops(&self, journey: &TypicalJourney, metric: Metric) -> Option<String> {
         let on_network = self.options.network.latency * journey.hops as u32;
-        let unavoidable = journey.unheld_latency.min(on_network).as_millis() as u64;
+        let lateness = journey.on_wire.saturating_sub(on_network);
+        let remainder = journey.unheld_latency.saturating_sub(lateness);
+        let unavoidable = remainder.min(on_network).as_millis() as u64;
+
         let is_missed = |limits: &&Limits| match metric {
             Metric::Median => unavoidable >= limits.median,
             Metric::Maximum => unavoidable >= limits.maximum,
@@ -173,7 +182,9 @@ impl ExplainedRun {
 fn describe_reads(journey: &TypicalJourney) -> Option<String> {
     if journey.read_lag >= MIN_DELAY {
         let lag = duration(journey.read_lag);
-        return Some(format!("Reads went on missing it for {lag} after that"));
+        return Some(format!(
+            "Reads went on missing it for {lag} after it had arrived"
+        ));
     }
 
     let is_shorter = journey.stable_latency + MIN_DELAY <= journey.trip;

@@ -199,9 +199,9 @@ impl ExplainedRun {
         self.explain_limits(&values);
 
         if let Some(end) = sample_end
-            && let Some(last) = self.missed_limits.last_mut()
+            && let Some(first) = self.missed_limits.first_mut()
         {
-            *last += &format!(". (Estimated from the first {:.0} s)", end.as_secs_f64());
+            *first += &format!(" (estimated from the first {:.0} s)", end.as_secs_f64());
         }
     }
 

@@ -136,21 +136,24 @@ impl RunResult {
     }
 }
 
-/// Sets measurements beside a challenge's limits: "54.47 messages per operation and median latency
-/// of 452 ms, over the limits of 30 and 400 ms".
+/// Names measurements that are over a challenge's limits. A single one comes with its limit:
+/// "54.47 messages per operation, over the limit of 30".
 pub fn describe_excesses(checks: &[Check]) -> String {
-    let measured = checks.iter().map(|check| match check.metric {
+    let measured = list(checks.iter().map(|check| match check.metric {
         Metric::Messages => format!("{:.2} messages per operation", check.measured),
         Metric::Median => format!("median latency of {} ms", check.measured),
         _ => format!("maximum latency of {} ms", check.measured),
-    });
-    let limits = checks.iter().map(|check| match check.metric {
-        Metric::Messages => check.limit.to_string(),
-        _ => format!("{} ms", check.limit),
-    });
+    }));
 
-    let noun = if checks.len() == 1 { "limit" } else { "limits" };
-    format!("{}, over the {noun} of {}", list(measured), list(limits))
+    let [only] = checks else {
+        return measured;
+    };
+    let unit = if only.metric == Metric::Messages {
+        ""
+    } else {
+        " ms"
+    };
+    format!("{measured}, over the limit of {}{unit}", only.limit)
 }
 
 /// Lists why a run is invalid, with the likely causes first. Empty if it is valid.

@@ -30,7 +30,7 @@ fn too_many_hops_name_the_challenge_and_the_topology() {
         .assert_contains_all(&["FAIL: misses 3d: median latency of ", "; misses 3e: median"]);
     run.missed_limits[0].assert_contains_all(&[
         "a typical value took 1",
-        "0.0 ms per hop held",
+        "0.0 ms held per hop",
         "The hops alone are too many for 3d and 3e",
         "the suggested topology, line;",
     ]);

@@ -18,6 +18,10 @@ const MAX_KINDS: usize = 2;
 /// A purpose deserves a further remark if it has this share of all messages.
 const MIN_NOTABLE_SHARE: f64 = 0.1;
 
+/// Purposes with less than this share are summed up. A race inside a node can put a few messages
+/// under the wrong one.
+const MIN_NAMED_SHARE: f64 = 0.02;
+
 /// What a message between servers was for. The three after `New` are *redundant*: the receiver
 /// already had all their values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -138,7 +142,7 @@ impl MessageBreakdown {
                 duration(self.round_trip)
             ),
             Purpose::Repeat => "repeated an earlier message".into(),
-            Purpose::Detour => "were redundant, as another route was faster".into(),
+            Purpose::Detour => "were redundant (another route was faster)".into(),
             Purpose::Dropped => "were dropped".into(),
             Purpose::Reply => "were replies".into(),
             Purpose::Other => {
@@ -163,7 +167,7 @@ impl MessageBreakdown {
             let (values, new) = (self.mean_values, self.mean_new);
             format!("{values:.1} per message, of which {new:.1} were new")
         };
-        format!("On average, a node sent values to {peers}, {cargo}")
+        format!("The average node sent values to {peers}, {cargo}")
     }
 
     /// The `results.json` entry: the summary sentence and the message count for each purpose.
@@ -252,15 +256,22 @@ impl fmt::Display for MessageBreakdown {
             (share * self.per_op * 100.0).round()
         };
 
+        let is_named = |count: usize| count as f64 >= total as f64 * MIN_NAMED_SHARE;
+        let mut shares = Vec::new();
+        for (&purpose, &count) in self.counts.iter().filter(|(_, count)| is_named(**count)) {
+            shares.push((count, self.describe(purpose)));
+        }
+        let named: usize = shares.iter().map(|(count, _)| count).sum();
+        shares.push((total - named, "other".into()));
+
         // Rounding the running sum, and not each share, makes the shares add up to their total.
         let mut parts = Vec::new();
         let mut sum = 0;
-        for (&purpose, count) in &self.counts {
+        for (count, words) in shares {
             let hundredths = hundredths_of(sum + count) - hundredths_of(sum);
             sum += count;
             if hundredths > 0.0 {
-                let figure = hundredths / 100.0;
-                parts.push(format!("{figure:.2} {}", self.describe(purpose)));
+                parts.push(format!("{:.2} {words}", hundredths / 100.0));
             }
         }
 
@@ -303,8 +314,8 @@ mod tests {
             describe(&format!("{BATCHES}\n{waste}"), 7.0),
             "of the 7.00 messages per operation, 2.00 delivered a new value, 1.00 sent values \
              straight back to their sender, 1.00 repeated an earlier message, typically after 50 \
-             ms (a round trip takes 40 ms), 1.00 were redundant, as another route was faster, 1.00 \
-             were replies, 1.00 carried no value (ping). On average, a node sent values to 1 \
+             ms (a round trip takes 40 ms), 1.00 were redundant (another route was faster), 1.00 \
+             were replies, 1.00 carried no value (ping). The average node sent values to 1 \
              other, 2.0 per message, of which 0.8 were new"
         );
     }
@@ -317,6 +328,16 @@ mod tests {
             230 n2 n0 {"type":"ping"}"#;
         let text = describe(&format!("{BATCHES}\n{others}"), 1.0);
         text.assert_contains_all(&["0.33 delivered", "0.34 were replies", "0.33 carried"]);
+    }
+
+    #[test]
+    fn rare_purposes_are_summed_up() {
+        let replies = "230 n1 n0 {\"type\":\"copy_ok\"}\n".repeat(97);
+        let text = describe(
+            &format!("{BATCHES}\n{replies}230 n2 n0 {{\"type\":\"ping\"}}"),
+            1.0,
+        );
+        text.assert_contains("0.02 delivered a new value, 0.97 were replies, 0.01 other. ");
     }
 
     #[test]
