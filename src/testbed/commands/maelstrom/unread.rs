@@ -93,10 +93,14 @@ fn node_of_exception<'a>(previous: Option<&'a str>, line: &'a str) -> Option<&'a
         .or_else(|| undeliverable_field(line, ":src \""))
 }
 
-/// Whether this line logs a client's operation whose outcome is unknown (`:info`), as after a
-/// timeout. Jepsen then closes the client. Faults are logged as `:info` too, but by `:nemesis`.
+/// Whether this line logs a client's operation whose outcome is unknown, as after a timeout. Jepsen
+/// then closes the client.
 fn is_client_giving_up(line: &str) -> bool {
-    line.contains("\t:info\t") && !line.contains(":nemesis")
+    // Faults are logged as `:info` too.
+    let is_info = line.contains("\t:info\t") && !line.contains(":nemesis");
+    // The clients of counters and sets throw instead, and their operation is not logged.
+    let has_thrown = line.contains(".interpreter Process ") && line.ends_with(" crashed");
+    is_info || has_thrown
 }
 
 /// The nodes that Maelstrom stopped reading during the run, by reason.
@@ -201,10 +205,12 @@ mod tests {
         let invoke = "INFO jepsen worker 1 - jepsen.util 1\t:invoke\t:broadcast\t6\n";
         let timeout = "INFO jepsen worker 1 - jepsen.util 1\t:info\t:broadcast\t6\t:net-timeout\n";
         let nemesis = "INFO jepsen worker nemesis - jepsen.util :nemesis\t:info\t:start\tnil\n";
+        let thrown = "WARN jepsen worker 1 - jepsen.generator.interpreter Process 1 crashed\n";
         let error = invalid_dest("n1", "c1");
         let kind = |lines: &[&str]| describe_unread_nodes(&lines.concat(), &[])[0].kind;
 
         assert_eq!(kind(&[invoke, timeout, &error]), FindingKind::LateReply);
+        assert_eq!(kind(&[invoke, thrown, &error]), FindingKind::LateReply);
         assert_eq!(
             kind(&[nemesis, invoke, &error, timeout]),
             FindingKind::UnusableReply
