@@ -103,6 +103,11 @@ pub fn paint(style: Style, text: &str) -> String {
     format!("{}{text}{RESET}", STYLES[style as usize])
 }
 
+/// Like [`strip_controls`], for text that must stay in its row: newlines and tabs become spaces.
+pub fn flatten(text: &str) -> String {
+    strip_controls(text).replace(['\n', '\t'], " ")
+}
+
 /// Strips escape sequences and control characters from `text`, except newlines and tabs.
 ///
 /// Text from a node or a story must pass through this before it is shown in a terminal, in HTML or

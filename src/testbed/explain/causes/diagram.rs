@@ -119,7 +119,7 @@ fn draw_row(margin: &str, lanes: usize, words: &str, style: Style) -> String {
         .saturating_sub(margin.chars().count() + 1)
         .max(MIN_TEXT_WIDTH);
     // A word that is too long, such as a JSON body, would otherwise wrap into the lanes.
-    let words: Vec<Vec<char>> = terminal::strip_controls(words)
+    let words: Vec<Vec<char>> = terminal::flatten(words)
         .split(' ')
         .map(|word| word.chars().collect())
         .collect();
@@ -221,6 +221,12 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn a_line_break_in_a_nodes_text_does_not_break_the_row() {
+        let draw = |words| draw_row("", 1, words, Style::Plain);
+        assert_eq!(draw("sends a\nb\tc"), draw("sends a b c"));
     }
 
     #[test]

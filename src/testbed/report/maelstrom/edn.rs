@@ -6,6 +6,8 @@
 
 use std::fmt::Display;
 
+use crate::support::terminal::strip_controls;
+
 /// The column limit for a single-line value, not counting the closing brackets after it.
 const WIDTH: usize = 70;
 
@@ -32,9 +34,13 @@ impl Edn {
         Edn::Word(format!(":{name}"))
     }
 
-    /// A quoted string.
+    /// A quoted string, on one line and without terminal escapes.
     pub fn text(text: &str) -> Edn {
-        let escaped = text.replace('\\', "\\\\").replace('"', "\\\"");
+        let escaped = strip_controls(text)
+            .replace('\\', "\\\\")
+            .replace('"', "\\\"")
+            .replace('\n', "\\n")
+            .replace('\t', "\\t");
         Edn::Word(format!("\"{escaped}\""))
     }
 

@@ -232,7 +232,7 @@ fn describe_hidden(counts: &[(usize, &str)]) -> Option<String> {
 
 /// Wraps `words` to the right of `margin`, with a hanging indent of `indent` columns.
 fn wrap_hanging(margin: &str, indent: usize, words: &str, width: usize) -> String {
-    let words = terminal::strip_controls(words).replace('\n', " ");
+    let words = terminal::flatten(words);
     if margin.len() + words.chars().count() <= width {
         return format!("{margin}{words}\n");
     }
