@@ -40,6 +40,13 @@ use crate::nodes::stalls::Stall;
 use crate::workloads::FindingKind;
 use crate::world::network::DropReason;
 
+/// The field of an `invoke` event that is true if the operation is a final one.
+pub const FINAL: &str = "final";
+
+/// The field of an unsuccessful operation's last event that says whether it counts as failed. If
+/// not, its outcome is unknown.
+pub const FAILED: &str = "failed";
+
 /// Something that happened in a run.
 ///
 /// `Payload` is a JSON object that the recording passes through unchanged. It is raw text when

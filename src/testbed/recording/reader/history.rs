@@ -6,7 +6,7 @@ use std::io;
 use hubcast::json::Json;
 
 use super::{Completion, Message, Operation, Party, Recorded};
-use crate::recording::event::{RunEvent, Stage, client_number, text_of};
+use crate::recording::event::{FAILED, FINAL, RunEvent, Stage, client_number, text_of};
 use crate::recording::shown::ReadDecoder;
 use crate::recording::stream::Stream;
 use crate::workloads::Mark;
@@ -15,7 +15,9 @@ use crate::workloads::Mark;
 const UNPLACED: u64 = 0;
 
 /// The fields of a history line that [`Operation`] stores outside its request and reply details.
-const OWN_FIELDS: [&str; 7] = ["t", "client", "src", "event", "op", "ranges", "added"];
+const OWN_FIELDS: [&str; 9] = [
+    "t", "client", "src", "event", "op", "ranges", "added", FINAL, FAILED,
+];
 
 impl Recorded<'_> {
     /// Reads the clients' operations from `history.jsonl` into `self.operations`. A client has one

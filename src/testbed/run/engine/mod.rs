@@ -40,6 +40,7 @@ mod probe;
 mod progress;
 mod replies;
 mod requests;
+mod setbacks;
 mod snapshots;
 mod story;
 mod suspension;

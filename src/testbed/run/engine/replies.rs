@@ -7,8 +7,8 @@ use super::addresses::{Address, RequestId};
 use super::clients::{Doubt, Request};
 use super::probe::DUPLICATES_HINT;
 use super::requests::{Ending, write_operation};
+use super::setbacks::Setback;
 use super::{Engine, Phase};
-use crate::recording::event::Stage;
 use crate::support::failure::Failure;
 use crate::support::words::article;
 use crate::workloads::errors::find_error;
@@ -255,12 +255,10 @@ impl Engine<'_> {
         let text = format!("{node} {why}: {body}; Maelstrom rejects this reply");
 
         let counts = self.counts.of(operation.kind);
-        counts.outcomes.indeterminate += 1;
         counts.refused.get_or_insert_with(|| text.clone());
         self.counts.problems.add_unusable_reply(text);
 
-        self.recording
-            .record_operation(now, operation.client, Stage::Info, |_| ())
+        self.record_setback(now, operation, Setback::UnusableReply, |_| ())
     }
 
     /// Ends an operation whose reply is an error or has the wrong type. Counts the outcome, notes
@@ -283,7 +281,7 @@ impl Engine<'_> {
 
         // The code decides the outcome: the operation has certainly failed, or may have happened.
         let code = body.get("code").and_then(Json::as_int);
-        let outcome = self.count_error(operation, code, body);
+        let setback = self.note_error(operation, code, body);
 
         // A node may reply with an error, but two errors fail a strict run: one without a code, and
         // one in reply to a final request, which leaves the node's state unchecked.
@@ -299,21 +297,20 @@ impl Engine<'_> {
             );
         }
 
-        self.recording
-            .record_operation(now, operation.client, outcome, |line| {
-                if let Some(code) = code {
-                    line.int("code", code);
-                }
-                if let Some(text) = body.get("text").and_then(Json::as_str) {
-                    line.text("text", &clip(text));
-                }
-            })
+        self.record_setback(now, operation, setback, |line| {
+            if let Some(code) = code {
+                line.int("code", code);
+            }
+            if let Some(text) = body.get("text").and_then(Json::as_str) {
+                line.text("text", &clip(text));
+            }
+        })
     }
 
-    /// Counts an error reply, and returns how the operation ends in the history.
+    /// Notes an error reply, and abandons the operation if that leaves its outcome unknown.
     ///
     /// Only a [definite](hubcast::message) error rules out that the operation had an effect.
-    fn count_error(&mut self, operation: &Operation, code: Option<i64>, body: &Json<'_>) -> Stage {
+    fn note_error(&mut self, operation: &Operation, code: Option<i64>, body: &Json<'_>) -> Setback {
         let definite_code =
             code.filter(|code| find_error(*code).is_some_and(|error| error.is_definite));
         if let Some(code) = definite_code {
@@ -325,18 +322,16 @@ impl Engine<'_> {
         counts
             .error
             .get_or_insert_with(|| describe_error(&operation.node, body));
-        if is_definite || operation.is_idempotent {
-            counts.outcomes.failed += 1;
+
+        let setback = if is_definite {
+            Setback::DefiniteError
         } else {
-            counts.outcomes.indeterminate += 1;
+            Setback::IndefiniteError
+        };
+        if !setback.fails(operation) {
             self.abandon(operation, Doubt::Reply);
         }
-
-        if is_definite {
-            Stage::Fail
-        } else {
-            Stage::Info
-        }
+        setback
     }
 }
 

@@ -9,9 +9,10 @@ use super::addresses::{Address, RequestId};
 use super::clients::{Abandoned, Doubt, Request};
 use super::events::{Origin, Queued};
 use super::inbox::Arrival;
+use super::setbacks::Setback;
 use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
 use crate::nodes::cluster;
-use crate::recording::event::Stage;
+use crate::recording::event::{FINAL, Stage};
 use crate::run::result::Timeout;
 use crate::support::failure::{Failure, FailureKind};
 use crate::workloads::{FindingKind, Kind, LocalEnd, Operation, Rule};
@@ -199,6 +200,9 @@ impl Engine<'_> {
                 if has_new_address {
                     line.text("src", &src.to_string());
                 }
+                if operation.is_final {
+                    line.value(FINAL, &Json::Bool(true));
+                }
             })?;
 
         self.load.handle_begin(operation);
@@ -356,8 +360,7 @@ impl Engine<'_> {
             };
             self.note_final_timeout(node, kind, &likely_reason);
         }
-        self.recording
-            .record_operation(now, client, Stage::Timeout, |_| ())?;
+        self.record_setback(now, operation, Setback::Timeout, |_| ())?;
 
         if is_final {
             self.end_final_request(operation, Ending::Failed)?;
@@ -365,7 +368,7 @@ impl Engine<'_> {
         self.begin_waiting_operation()
     }
 
-    /// Counts the outcome of an operation that has timed out, and abandons it if that is unknown.
+    /// Counts an operation's timeout, and abandons the operation if its outcome is unknown.
     fn count_timeout(&mut self, operation: &Operation, unmatched: Option<&str>) {
         let counts = self.counts.of(operation.kind);
         counts.timeouts += 1;
@@ -373,12 +376,9 @@ impl Engine<'_> {
             counts.unmatched = unmatched.map(String::from);
         }
 
-        // The request may still take effect, which only matters if it changes something.
-        if operation.is_idempotent {
-            counts.outcomes.failed += 1;
+        if Setback::Timeout.fails(operation) {
             self.note_abandoned(operation, Doubt::Timeout);
         } else {
-            counts.outcomes.indeterminate += 1;
             self.abandon(operation, Doubt::Timeout);
         }
     }
