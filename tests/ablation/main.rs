@@ -66,6 +66,9 @@ impl Group {
             let text = std::fs::read(&results).unwrap_or_default();
             let json = Json::parse(&text).unwrap_or(Json::Null);
             is_invalid |= json.get("valid") != Some(&Json::Bool(true));
+            if json.get("aborted") == Some(&Json::Bool(true)) {
+                continue;
+            }
             for (values, column) in values.iter_mut().zip(self.columns) {
                 values.extend(column.read(&json));
             }

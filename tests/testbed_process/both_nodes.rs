@@ -49,6 +49,8 @@ fn a_star_that_crashes_fails_the_command() {
     let stdout = run_command(1, testbed_beside(&dir, "partition")).stdout;
     stdout.assert_contains_all(&[", star failed\n", "\nstar: n"]);
     stdout.assert_lacks("PASS");
+    read("both-crash/target/runs/partition-star/results.json")
+        .assert_contains(r#""verdict":"FAIL""#);
 }
 
 #[test]

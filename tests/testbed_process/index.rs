@@ -39,7 +39,7 @@ fn runs_are_listed_newest_first_with_their_node_and_time() {
         let rows = fetch_rows(&dir, launch);
         assert_eq!(rows.len(), 3);
         rows[0].assert_contains_all(&[">workload g-set<", ">hubcast, 2 nodes", ">PASS<", " UTC<"]);
-        rows[1].assert_contains_all(&[">test -w echo<", ">dies (sh)<", ">FAIL<", " UTC<"]);
+        rows[1].assert_contains_all(&[">test -w echo<", ">dies (sh), 1 node", ">FAIL<", " UTC<"]);
         rows[2].assert_contains_all(&[">efficient<", ">flood, 2 nodes", " UTC<"]);
     }
 }

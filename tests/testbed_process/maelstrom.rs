@@ -201,6 +201,11 @@ fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
     stdout.assert_ends_with("Everything looks good! ヽ(‘ー`)ノ\n");
     let results = read("link/store/latest/results.edn");
     stdout.assert_contains(&format!("\n{results}\n\nEverything"));
+    let announcement = "] jepsen results - jepsen.store Wrote ";
+    let (_, rest) = stdout.split_once(announcement).expect(&stdout);
+    let path = rest.lines().next().unwrap();
+    path.assert_lacks("latest");
+    assert_eq!(fs::read_to_string(dir.join(path)).unwrap(), results);
     for run in ["latest", "current", "broadcast/latest"] {
         let file = |name: &str| read(&format!("link/store/{run}/{name}"));
         file("results.edn").assert_ends_with("\n :valid? true}\n");
@@ -233,15 +238,112 @@ fn jepsen_log_and_history_txt_have_the_operations_and_the_faults() {
 }
 
 #[test]
-fn a_node_crash_logs_the_reason_and_writes_no_results() {
-    let node = write_node("dying", "read line; echo oops >&2; exit 3");
-    let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");
-    run(1, "died", &args);
-    let log = read("died/target/runs/test-echo/jepsen.log");
-    log.assert_starts_with("n0 died");
-    log.assert_contains("oops");
-    let results = dir("died/target/runs/test-echo/results.edn");
-    assert!(!results.exists());
+fn an_aborted_run_leaves_its_verdict_and_its_operations_so_far() {
+    let cases = r#"*'"topology"'*) body='"type":"topology_ok"' ;; *) echo oops >&2; exit 3 ;;"#;
+    let node = write_node("dying", &shell_node(cases));
+    for (args, run) in [
+        ("test -w broadcast --node-count 1", "test-broadcast"),
+        ("efficient --node-count 1", "efficient"),
+        ("challenges 3a", "challenges/3a"),
+    ] {
+        crate::run(1, "died", &format!("{args} --bin {node}"));
+        let file = |name| read(&format!("died/target/runs/{run}/{name}"));
+
+        let results = file("results.json");
+        results.assert_contains_all(&[
+            r#""problems":["n0 died"#,
+            r#""aborted":true"#,
+            r#""msgs_per_op":null"#,
+        ]);
+        results.assert_contains(r#""warnings":[]"#);
+        results.assert_lacks("no value became stable");
+        results.assert_ends_with("\"verdict\":\"FAIL\"}\n");
+
+        let log = file("jepsen.log");
+        let (operations, reason) = log.split_once("\nn0 died").expect(&log);
+        operations.assert_contains("jepsen.util: 0\t:invoke\t");
+        reason.assert_contains("oops");
+        assert!(!dir(&format!("died/target/runs/{run}/results.edn")).exists());
+    }
+}
+
+/// Runs `test -w WORKLOAD` on one shell node with these `cases`. Returns a reader of the run's files.
+fn run_shell_node(status: i32, name: &str, workload: &str, cases: &str) -> impl Fn(&str) -> String {
+    let node = write_node(name, &shell_node(cases));
+    let args = "--node-count 1 --time-limit 1 --rate 50 --quiet 0";
+    run(
+        status,
+        name,
+        &format!("test -w {workload} {args} --bin {node}"),
+    );
+
+    let dir = format!("{name}/target/runs/test-{workload}");
+    move |file| read(&format!("{dir}/{file}"))
+}
+
+#[test]
+fn the_history_and_the_results_agree_on_each_outcome() {
+    // A read cannot have changed anything, but only some of Maelstrom's clients know that.
+    for (workload, reply, outcome) in [
+        ("broadcast", r#""type":"error","code":13"#, "fail"),
+        ("broadcast", r#""type":"error""#, "fail"),
+        ("broadcast", r#""type":"read_ok""#, "info"),
+        ("g-counter", r#""type":"error","code":11"#, "info"),
+    ] {
+        let cases = format!(
+            r#"*'"topology"'*) body='"type":"topology_ok"' ;;
+            *'"broadcast"'*) body='"type":"broadcast_ok"' ;;
+            *'"add"'*) body='"type":"add_ok"' ;;
+            *) body='{reply}' ;;"#
+        );
+        let file = run_shell_node(1, "outcomes", workload, &cases);
+
+        let history = file("history.txt");
+        history.assert_contains(&format!("\t:{outcome}\t:read\t"));
+        let [ok, fail, info] =
+            [":ok\t", ":fail\t", ":info\t"].map(|it| history.matches(it).count());
+        let counts = format!(":ok-count {ok}, :fail-count {fail}, :info-count {info}, :by-f");
+        file("results.edn").unwrapped().assert_contains(&counts);
+    }
+}
+
+#[test]
+fn a_counters_errors_are_its_impossible_final_reads() {
+    let cases = r#"*'"add"'*) body='"type":"add_ok"' ;; *) body='"type":"read_ok","value":-1' ;;"#;
+    let file = run_shell_node(1, "counter-errors", "g-counter", cases);
+
+    let history = file("history.edn");
+    let last = history.lines().last().unwrap();
+    last.assert_ends_with(":type :ok, :process 0, :f :read, :value -1, :final? true}");
+    let errors = format!(":errors (#jepsen.history.Op{last}), :final-reads (-1)");
+    file("results.edn").unwrapped().assert_contains(&errors);
+}
+
+#[test]
+fn final_reads_are_marked_where_maelstrom_marks_them() {
+    for (workload, marked_ops) in [("broadcast", 4), ("pn-counter", 4), ("g-set", 0)] {
+        let args = format!("test -w {workload} --virtual --node-count 2 --time-limit 2");
+        run(0, "final-reads", &args);
+        let history = read(&format!(
+            "final-reads/target/runs/test-{workload}/history.edn"
+        ));
+        assert_eq!(
+            history.matches(":final? true").count(),
+            marked_ops,
+            "in {workload}"
+        );
+    }
+}
+
+#[test]
+fn an_errors_text_stays_on_one_line_without_terminal_escapes() {
+    let cases = r#"*) body='"type":"error","code":13,"text":"\u001b[1mno\u001b[m\r\n\tluck"' ;;"#;
+    let file = run_shell_node(1, "error-text", "echo", cases);
+
+    for name in ["history.txt", "history.edn", "jepsen.log"] {
+        file(name).assert_contains(r#"[:crash "no\n\tluck"]"#);
+        file(name).assert_lacks("\x1b");
+    }
 }
 
 #[test]
@@ -255,6 +357,7 @@ for i in $(seq 45); do printf '\tat jepsen.core.invoke(core.clj:1)\n'; done; exi
         "n0 crashed with exit status 1; KeyError: oops\n",
         "runs/maelstrom/maelstrom.log",
     ]);
+    read("jvm-crash/target/runs/maelstrom/results.json").assert_contains(r#""verdict":"FAIL""#);
     let error = r#":workload {:valid? :unknown, :error "java.lang.OutOfMemoryError: heap", "#;
     let threw = MAELSTROM
         .replace(":workload {", error)

@@ -8,6 +8,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use super::story_ending::Ending;
 use super::{check_for_signal, print, print_abort, print_error, programs_on_path};
@@ -17,9 +18,10 @@ use crate::nodes::processes::{Processes, build_hint};
 use crate::nodes::{file_limit, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
-use crate::report::maelstrom::{INVALID, last_line};
+use crate::report::maelstrom::{INVALID, announce_results, last_line};
+use crate::report::recount::recount;
 use crate::report::store::entry::{Entry, Status};
-use crate::report::store::{RunDir, previous};
+use crate::report::store::{RunDir, previous, timestamp};
 use crate::report::summary::{Layout, settings};
 use crate::report::{self, page};
 use crate::run::options::{Job, OPTIONS, Options};
@@ -173,12 +175,12 @@ fn print_maelstrom_ending(
     dir: &Path,
 ) -> Result<(), Failure> {
     if caller::is_maelstrom() {
-        // Maelstrom prints its results map, and scripts read figures from it.
+        // Scripts read figures from Maelstrom's results map, or from the file that it names.
         let path = maelstrom::results_path(options, dir);
         let results = std::fs::read_to_string(&path)
             .map_err(with_path(&path))
             .map_err(Failure::cannot("read the results"))?;
-        print(&format!("\n{results}\n"));
+        print(&format!("\n{}\n{results}\n", announce_results(&path)));
     }
 
     // Scripts look for Maelstrom's verdict on the last line.
@@ -260,12 +262,9 @@ pub fn report_abort(
     dir: &Path,
     warning: &str,
 ) -> Result<bool, Failure> {
-    let Some(node) = failure.node else {
+    let Some(node) = find_culprit(&failure) else {
         return Err(failure);
     };
-    if signals::signal_received().is_some() {
-        return Err(failure);
-    }
 
     let layout = Layout::for_stdout(options);
     let summary = format!("{} aborted {run_name}", options.node_ids()[node]);
@@ -290,6 +289,13 @@ pub fn report_abort(
     }
     print(&ending);
     Ok(false)
+}
+
+/// The node that aborted a run. After a signal there is none, since the signal may have ended it.
+fn find_culprit(failure: &Failure) -> Option<usize> {
+    failure
+        .node
+        .filter(|_| signals::signal_received().is_none())
 }
 
 /// Replaces the run's timestamped directory in `text` with `store/latest`, if the link points
@@ -377,8 +383,12 @@ pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<Explai
         Ok(result) => Status::of(result),
         Err(failure) => status_after_failure(failure),
     };
-    if let Ok(result) = &result {
-        entry.figures = previous::format_figures(result);
+    match &result {
+        Ok(result) => entry.figures = previous::format_figures(result),
+        Err(failure) if find_culprit(failure).is_some() => {
+            let _ = write_abort_results(options, failure, dir);
+        }
+        Err(_) => {}
     }
     let recorded = entry.write(dir, status);
     let result = result?;
@@ -448,10 +458,11 @@ fn run_processes(
 ) -> Result<ExplainedRun, Failure> {
     super::handle_signals();
     let _node_files = NodeFiles::watch(dir);
+    let started = timestamp::now();
     let mut nodes = start_nodes(options, program, dir)?;
     let finished = run(options, &mut nodes, recording, progress_line(options));
     if let Err(failure) = &finished {
-        write_early_end(options, failure, warning, dir);
+        write_early_end(options, started, failure, warning, dir);
     }
 
     // Read the logs before stopping the nodes. Whatever they log when their stdin closes is not
@@ -468,16 +479,21 @@ fn progress_line(options: &Options) -> ProgressLine {
     ProgressLine::shown_if(is_interactive(&io::stderr()) && !options.logs_to_stderr())
 }
 
-/// Reports a run up to the point where it ended. As in Maelstrom, there is no results file. Errors
-/// are ignored, because `failure` matters more.
-fn write_early_end(options: &Options, failure: &Failure, warning: Option<&str>, dir: &Path) {
+/// Reports a run from the Unix time when it `started` to the point where it ended. Errors are
+/// ignored, because `failure` matters more.
+fn write_early_end(
+    options: &Options,
+    started: Duration,
+    failure: &Failure,
+    warning: Option<&str>,
+    dir: &Path,
+) {
     if let Err(interruption) = check_for_signal() {
         let _ = page::write_interruption(options, &interruption.text, warning, dir);
         return;
     }
 
-    // Scripts print the tail of this log.
-    let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
+    let _ = report::maelstrom::write_early_end(options, started, &failure.text, dir);
     let _ = page::write_failure(options, failure, warning, dir);
 }
 
@@ -485,6 +501,16 @@ fn write_early_end(options: &Options, failure: &Failure, warning: Option<&str>, 
 pub fn write_results(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
     std::fs::write(dir.join("results.json"), format!("{}\n", result.to_json()))
         .map_err(Failure::cannot_write)
+}
+
+/// Writes `results.json` for a run that a node aborted.
+fn write_abort_results(options: &Options, failure: &Failure, dir: &Path) -> io::Result<()> {
+    let mut run = recount(options, &failure.text, dir)?;
+    // A figure for part of a run cannot be compared with a limit, or with other runs.
+    run.result.messages_per_op = None;
+
+    let results = run.to_json_after_abort(Ranking::of_abort(failure).outcome().label());
+    std::fs::write(dir.join("results.json"), format!("{results}\n"))
 }
 
 /// Starts one `program` process per node, logging to `dir`.

@@ -3,6 +3,7 @@
 pub mod maelstrom;
 pub mod motion;
 pub mod page;
+pub mod recount;
 pub mod store;
 pub mod style;
 pub mod summary;

@@ -92,6 +92,8 @@ pub struct Profile {
     /// Whether Maelstrom also runs a quiet period and final operations. If not, the testbed adds
     /// them only when its own rules apply.
     pub has_final_phase: bool,
+    /// Whether Maelstrom's history marks the final operations, with `:final? true`.
+    pub has_final_marks: bool,
     /// The mean time between a client's crashes; `None` if clients never crash.
     pub crash_interval: Option<Duration>,
     /// The schedule for final operations. Without one, each starts as soon as the previous one
@@ -108,6 +110,7 @@ impl Profile {
             has_reusable_clients: false,
             has_definite_errors: true,
             has_final_phase: true,
+            has_final_marks: false,
             crash_interval: None,
             repetition: None,
         }

@@ -27,7 +27,7 @@ impl StableItem {
 }
 
 /// What a counter's final reads returned, and what they were allowed to return.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct PossibleSums {
     /// In reply order.
     pub final_reads: Vec<i64>,
@@ -36,6 +36,13 @@ pub struct PossibleSums {
     /// The possible sums, as sorted, inclusive, non-adjacent ranges. Each addition with an unknown
     /// outcome may or may not count.
     pub ranges: Vec<(i64, i64)>,
+}
+
+impl PossibleSums {
+    pub fn contains(&self, sum: i64) -> bool {
+        let has_sum = |&(first, last): &(i64, i64)| (first..=last).contains(&sum);
+        self.ranges.iter().any(has_sum)
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -113,7 +113,7 @@ fn has_failed(run: &Path) -> bool {
     }
 
     let Ok(results) = fs::read(run.join("results.json")) else {
-        // Only an aborted run has a log without results.
+        // Only a run that ended early has a log without results.
         return run.join("jepsen.log").exists();
     };
     Json::parse(results.trim_ascii())

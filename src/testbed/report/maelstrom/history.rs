@@ -23,11 +23,11 @@ use std::time::Duration;
 use super::nemesis::{self, NemesisOp};
 use super::{Edn, LOG};
 use crate::recording::HISTORY;
-use crate::recording::event::{RunEvent, Stage, text_of};
+use crate::recording::event::{FAILED, FINAL, RunEvent, Stage, text_of};
 use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::{Entry, Stream};
 use crate::report::store::timestamp;
-use crate::run::result::RunResult;
+use crate::run::options::Options;
 use crate::workloads::errors::find_error;
 use hubcast::json::{self, Json};
 use hubcast::time::Instant;
@@ -41,9 +41,9 @@ const MAX_LENGTH: usize = 256 << 20;
 /// The placeholder for a `history.txt` that would be too large.
 const TOO_LONG: &str = "The history is too long for this form. history.jsonl has all of it.\n";
 
-/// Writes the three files for the run in `dir`. `observe` is called with the index of each client's
-/// op, the op, and its line in `history.jsonl`. Returns whether `history.jsonl` covers the whole
-/// run, rather than being truncated.
+/// Writes the three files for the run in `dir`, which `started` at that Unix time. `observe` is
+/// called with the index of each client's op, the op, and its line in `history.jsonl`. Returns
+/// whether `history.jsonl` covers the whole run, rather than being truncated.
 ///
 /// If `history.txt` would exceed [`MAX_LENGTH`] bytes, it and `jepsen.log` only get a note that says
 /// so, and there is no `history.edn`.
@@ -52,13 +52,15 @@ const TOO_LONG: &str = "The history is too long for this form. history.jsonl has
 ///
 /// If a file cannot be read or written.
 pub fn write(
-    result: &RunResult,
+    options: &Options,
+    started: Duration,
     dir: &Path,
     mut observe: impl FnMut(usize, &Op, &Json<'_>),
 ) -> io::Result<bool> {
-    let mut faults = nemesis::read_ops(dir, &result.options.node_ids())?;
-    let mut files = Files::create(dir, result.counts.started)?;
-    let mut processes = Processes::new(result.options.clients());
+    let mut faults = nemesis::read_ops(dir, &options.node_ids())?;
+    let mut files = Files::create(dir, started)?;
+    let has_final_marks = options.create_load().profile().has_final_marks;
+    let mut processes = Processes::new(options.clients(), has_final_marks);
     let mut is_complete = true;
 
     Stream::open(&dir.join(HISTORY))?.for_each(|entry| {
@@ -244,6 +246,8 @@ pub struct Op {
     /// What a set read returned.
     shown: Option<Shown>,
     pub error: Option<Edn>,
+    /// Whether Maelstrom marks the operation as a final read.
+    pub is_final: bool,
 }
 
 impl Op {
@@ -279,8 +283,14 @@ impl Op {
             (":f", Edn::keyword(operation)),
             (":value", self.value().clone()),
         ];
+        pairs.extend(self.is_final.then(|| (":final?", Edn::word(true))));
         pairs.extend(self.error.clone().map(|error| (":error", error)));
         Edn::map(pairs)
+    }
+
+    /// Like [`Op::edn`], in the form in which `results.edn` quotes an op.
+    pub fn quote(&self, index: usize, operation: &Operation) -> Edn {
+        Edn::Tagged("#jepsen.history.Op", Box::new(self.edn(index, operation)))
     }
 }
 
@@ -288,6 +298,7 @@ impl Op {
 #[derive(Debug)]
 struct Processes {
     clients: usize,
+    has_final_marks: bool,
     reads: ReadDecoder,
     current: BTreeMap<usize, Client>,
 }
@@ -299,12 +310,14 @@ struct Client {
     operation: Operation,
     value: Edn,
     begun: Instant,
+    is_final: bool,
 }
 
 impl Processes {
-    fn new(clients: usize) -> Processes {
+    fn new(clients: usize, has_final_marks: bool) -> Processes {
         Processes {
             clients,
+            has_final_marks,
             reads: ReadDecoder::default(),
             current: BTreeMap::new(),
         }
@@ -328,6 +341,7 @@ impl Processes {
             operation: Operation::from_recorded_name(text_of(line, "op")),
             value: Edn::word("nil"),
             begun: entry.time,
+            is_final: false,
         });
         // A line that names no operation, such as a timeout, keeps the invocation's name and value.
         if let Some(name) = line.get("op").and_then(Json::as_str) {
@@ -336,9 +350,10 @@ impl Processes {
         }
         if step == Stage::Invoke {
             current.begun = entry.time;
+            current.is_final = self.has_final_marks && is_true(line, FINAL);
         }
 
-        let (kind, error) = kind_and_error(step, &current.operation, line);
+        let kind = read_kind(step, line);
 
         // If the op is a read that returned a set, `shown` has the set's values. They can be many,
         // so `value` then stays empty until `Op::value` needs them as EDN.
@@ -356,7 +371,8 @@ impl Processes {
             begun: current.begun,
             value,
             shown,
-            error,
+            error: read_error(step, line),
+            is_final: current.is_final,
         };
 
         // After an unknown outcome, the client continues as a new process, with a number that no
@@ -368,26 +384,31 @@ impl Processes {
     }
 }
 
-/// Jepsen's `:type` and `:error` for an operation that has reached this stage.
-fn kind_and_error(stage: Stage, operation: &Operation, line: &Json<'_>) -> (OpKind, Option<Edn>) {
-    let is_read = matches!(operation, Operation::Read | Operation::Assign);
+fn is_true(line: &Json<'_>, field: &str) -> bool {
+    line.get(field) == Some(&Json::Bool(true))
+}
+
+/// Jepsen's `:type` for an operation that has reached this stage. Whether it has failed was decided
+/// during the run, when it was counted.
+fn read_kind(stage: Stage, line: &Json<'_>) -> OpKind {
     match stage {
-        Stage::Invoke => (OpKind::Invoke, None),
-        Stage::Ok => (OpKind::Ok, None),
-        Stage::Fail => (OpKind::Fail, Some(error(line))),
-        // A timed-out read cannot have changed anything.
-        Stage::Timeout if is_read => (OpKind::Fail, Some(Edn::word(":net-timeout"))),
-        Stage::Timeout => (OpKind::Info, Some(Edn::word(":net-timeout"))),
-        Stage::Info | Stage::Replaced => (OpKind::Info, line.get("code").map(|_| error(line))),
+        Stage::Invoke => OpKind::Invoke,
+        Stage::Ok => OpKind::Ok,
+        _ if is_true(line, FAILED) => OpKind::Fail,
+        _ => OpKind::Info,
     }
 }
 
-/// An error reply's name and optional text.
-fn error(line: &Json<'_>) -> Edn {
-    let code = line.get("code").and_then(Json::as_int).unwrap_or_default();
+/// Jepsen's `:error`: a timeout, or an error reply's name and optional text.
+fn read_error(stage: Stage, line: &Json<'_>) -> Option<Edn> {
+    if stage == Stage::Timeout {
+        return Some(Edn::word(":net-timeout"));
+    }
+
+    let code = line.get("code")?.as_int()?;
     let name = find_error(code).map_or(code.to_string(), |error| format!(":{}", error.name));
     let text = line.get("text").and_then(Json::as_str).map(Edn::text);
-    Edn::vector([Edn::word(name)].into_iter().chain(text))
+    Some(Edn::vector([Edn::word(name)].into_iter().chain(text)))
 }
 
 /// An operation's value, as Maelstrom's clients record it. A field that `line` lacks, such as the
@@ -457,7 +478,7 @@ pub mod tests {
 
     /// Calls `observe` with each op of a three-client `history.jsonl`, as [`write`] does.
     pub fn for_each_op(history: &str, mut observe: impl FnMut(usize, &Op, &Json<'_>)) {
-        let mut processes = Processes::new(3);
+        let mut processes = Processes::new(3, true);
         let read = Stream::from_text(history).for_each(|entry| {
             let (op, details) = processes.convert(&entry).unwrap();
             observe(entry.index as usize, &op, details);
@@ -478,7 +499,7 @@ pub mod tests {
         let history = r#"{"t":5,"client":"c0","event":"invoke","op":"read"}
 {"t":5,"client":"c0","event":"ok","op":"read","ranges":[[0,2],[5,5]]}
 {"t":5,"client":"c1","event":"invoke","op":"cas","key":0,"from":1,"to":2}
-{"t":5,"client":"c1","event":"fail","code":22,"text":"it is \"3\""}
+{"t":5,"client":"c1","event":"fail","failed":true,"code":22,"text":"it is \"3\""}
 {"t":5,"client":"c1","event":"ok","op":"read","key":0,"shown":3}
 {"t":5,"client":"c0","event":"invoke","op":"send","key":"8","msg":1}
 {"t":5,"client":"c0","event":"ok","op":"send","key":"8","msg":1,"offset":4}
@@ -504,9 +525,9 @@ pub mod tests {
     #[test]
     fn an_unknown_outcome_starts_a_new_process() {
         let history = r#"{"t":5,"client":"c2","event":"invoke","op":"broadcast","value":7}
-{"t":9,"client":"c2","event":"timeout"}
+{"t":9,"client":"c2","event":"timeout","failed":false}
 {"t":9,"client":"c2","event":"invoke","op":"read"}
-{"t":9,"client":"c2","event":"timeout"}
+{"t":9,"client":"c2","event":"timeout","failed":true}
 {"t":9,"client":"c2","event":"invoke","op":"read"}"#;
         let expected = "2 :invoke :broadcast 7
 2 :info :broadcast 7 :net-timeout

@@ -15,9 +15,13 @@ mod statistics;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
+use std::time::Duration;
 
 use crate::explain::ExplainedRun;
+use crate::report::store::timestamp;
+use crate::run::options::Options;
 use crate::run::result::Validity;
+use crate::support::terminal::strip_controls;
 use edn::Edn;
 use statistics::Statistics;
 
@@ -39,6 +43,13 @@ pub fn last_line(result: &ExplainedRun) -> &'static str {
     }
 }
 
+/// The line in which Jepsen tells its console where `results.edn` is.
+pub fn announce_results(path: &Path) -> String {
+    let time = timestamp::format_for_log(timestamp::now());
+    let (time, path) = (time.trim_end_matches("{GMT}"), path.display());
+    format!("INFO [{time}] jepsen results - jepsen.store Wrote {path}")
+}
+
 /// Writes the files to the run's directory. `report` is the text that the run prints.
 ///
 /// # Errors
@@ -46,7 +57,8 @@ pub fn last_line(result: &ExplainedRun) -> &'static str {
 /// If a file cannot be read or written.
 pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> {
     let mut statistics = Statistics::new(result.options.workload, &result.verdict);
-    let is_complete = history::write(result, dir, |index, op, details| {
+    let (options, started) = (&result.options, result.counts.started);
+    let is_complete = history::write(options, started, dir, |index, op, details| {
         statistics.handle_event(index, op, details);
     })?;
     if !is_complete && !matches!(statistics, Statistics::Set(_)) {
@@ -59,8 +71,33 @@ pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> 
     } else {
         ""
     };
-    let mut log = File::options().append(true).open(dir.join(LOG))?;
-    writeln!(log, "{report}{results}\n\n{verdict}")?;
+    append_to_log(dir, &format!("{report}{results}\n\n{verdict}"))?;
     // Scripts wait for this file, so it comes last.
     fs::write(dir.join("results.edn"), results)
+}
+
+/// Writes the files of a run that `started` at that Unix time and ended early: its operations so
+/// far, and the `reason` at the end of the log. As in Maelstrom, there is no `results.edn`.
+///
+/// # Errors
+///
+/// If a file cannot be read or written.
+pub fn write_early_end(
+    options: &Options,
+    started: Duration,
+    reason: &str,
+    dir: &Path,
+) -> io::Result<()> {
+    // Scripts print the tail of the log, so it gets the reason even if the history is unreadable.
+    let history = history::write(options, started, dir, |_, _, _| ());
+    append_to_log(dir, reason)?;
+    history.map(drop)
+}
+
+fn append_to_log(dir: &Path, text: &str) -> io::Result<()> {
+    let mut log = File::options()
+        .create(true)
+        .append(true)
+        .open(dir.join(LOG))?;
+    writeln!(log, "{}", strip_controls(text))
 }

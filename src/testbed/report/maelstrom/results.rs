@@ -210,7 +210,9 @@ fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
         Name::Echo => return Edn::map([valid, (":errors", errors)]),
         Name::GCounter | Name::PnCounter => {
             let errors = if has_errors { errors } else { Edn::word("nil") };
-            let mut pairs = vec![valid, (":errors", errors)];
+            // Maelstrom lists the wrong final reads. Without any, our own reasons take their place.
+            let wrong_reads = from_history.into_iter().next();
+            let mut pairs = vec![valid, wrong_reads.unwrap_or((":errors", errors))];
             pairs.extend(result.verdict.sums.iter().flat_map(sums));
             return Edn::map(pairs);
         }

@@ -27,7 +27,6 @@ mod explanations;
 mod findings;
 mod lines;
 mod pack;
-mod recount;
 
 use std::fs;
 use std::io;
@@ -38,6 +37,7 @@ use hubcast::json::Json;
 
 use crate::explain::{ExplainedRun, trace_command};
 use crate::report::INTERRUPTED;
+use crate::report::recount::recount;
 use crate::report::style;
 use crate::run::options::Options;
 use crate::run::result::Ranking;
@@ -46,7 +46,6 @@ use crate::support::html::escape_html;
 use crate::support::words::plural;
 use data::{Member, data};
 pub use data::{list, string, strings};
-use recount::recount;
 
 const TEMPLATE: &str = include_str!("page.html");
 
@@ -132,7 +131,7 @@ fn write_early_end(
     let result = recount(options, summary, dir)?;
     let verdict = format!("{label}: {summary}");
     members.extend([
-        ("results", result.to_json_with_verdict(label).to_string()),
+        ("results", result.to_json_after_abort(label).to_string()),
         ("outcome", string(label)),
         ("verdict", string(&verdict)),
     ]);
@@ -149,7 +148,7 @@ fn write_early_end(
 ///
 /// If a file cannot be read or written.
 pub fn redirect_commands(old: &Path, new: &Path) -> io::Result<()> {
-    // The real Maelstrom's runs have no report, and an aborted run has no results.
+    // The real Maelstrom's runs have no report, and not every run that ends early has results.
     let paths = ["report.html", "results.json"].map(|name| new.join(name));
     for path in paths.iter().filter(|path| path.exists()) {
         let mut text = fs::read_to_string(path)?;

@@ -24,14 +24,17 @@ impl ExplainedRun {
         } else {
             FINISHED
         };
-        self.to_json_with_verdict(verdict)
+        self.build_json(verdict, false)
     }
 
-    /// Builds the object in `results.json`. `verdict` is a label such as `PASS`. The caller chooses
-    /// it, because a run that ended before it could be checked needs a label of its own.
-    ///
+    /// The results of a run that ended before it could be checked. `verdict` is a label such as
+    /// `FAIL`.
+    pub fn to_json_after_abort(&self, verdict: &str) -> Json<'static> {
+        self.build_json(verdict, true)
+    }
+
     /// The key `stricter` lists what the testbed objects to in a run without failing it.
-    pub fn to_json_with_verdict(&self, verdict: &str) -> Json<'static> {
+    fn build_json(&self, verdict: &str, is_aborted: bool) -> Json<'static> {
         let counts = &self.counts;
         let options = &self.options;
 
@@ -42,6 +45,14 @@ impl ExplainedRun {
         let latencies = counts.kinds.iter().map(latency);
         let breakdown = self.breakdown.as_ref().map(MessageBreakdown::to_json);
         let stricter = [self.unusable_replies(), self.stricter_notes()].concat();
+
+        // The other findings and the warnings assume that the run was complete.
+        let (problems, warnings) = if is_aborted {
+            let reasons = self.problems.iter().map(|it| it.text.clone());
+            (reasons.collect(), Vec::new())
+        } else {
+            (self.problem_texts(), self.warnings())
+        };
 
         object([
             ("valid", Json::Bool(self.is_valid())),
@@ -78,11 +89,12 @@ impl ExplainedRun {
             ("limits", self.limits_json()),
             ("stalls", self.stalls_json()),
             ("latency_judged", Json::Bool(self.is_latency_conclusive())),
-            ("problems", strings(&self.problem_texts())),
+            ("problems", strings(&problems)),
             ("causes", self.causes_json()),
             ("bill", or_null(breakdown)),
-            ("warnings", strings(&self.warnings())),
+            ("warnings", strings(&warnings)),
             ("stricter", strings(&stricter)),
+            ("aborted", Json::Bool(is_aborted)),
             ("decided", Json::Bool(self.validity != Validity::Undecided)),
             ("disorders", self.violations_json()),
             ("verdict", string(verdict)),

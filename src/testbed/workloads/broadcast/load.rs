@@ -27,6 +27,7 @@ pub const BROADCAST: Protocol = Protocol {
     values: "messages",
     profile: Profile {
         has_topology: true,
+        has_final_marks: true,
         ..Profile::new(&[(Kind::Broadcast, &[]), (Kind::Read, &["messages"])])
     },
 };

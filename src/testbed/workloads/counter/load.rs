@@ -62,6 +62,7 @@ impl Load for Sum {
     fn profile(&self) -> Profile {
         Profile {
             has_definite_errors: false,
+            has_final_marks: true,
             ..Profile::new(&[(Kind::Add, &[]), (Kind::Read, &["value"])])
         }
     }

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Edn;
 use super::history::{Op, value};
-use crate::workloads::{AnomalyKind, Pair, Verdict};
+use crate::workloads::{AnomalyKind, Pair, PossibleSums, Verdict};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -30,6 +30,8 @@ const MAX_CASES: usize = 8;
 pub enum Statistics {
     /// `broadcast` and `g-set`.
     Set(set::Stalest),
+    /// `g-counter` and `pn-counter`: the possible sums, and the final reads that returned another.
+    Counter(PossibleSums, Vec<Edn>),
     /// `unique-ids`: the lowest and the highest id.
     Ids(Option<[Json<'static>; 2]>),
     /// `lin-kv`: the keys.
@@ -47,9 +49,10 @@ impl Statistics {
             Name::UniqueIds => Statistics::Ids(None),
             Name::LinKv => Statistics::Registers(BTreeSet::new()),
             Name::Kafka => Statistics::Log(log::KafkaStats::default()),
-            Name::Echo | Name::GCounter | Name::PnCounter | Name::Txn | Name::TxnListAppend => {
-                Statistics::Other
+            Name::GCounter | Name::PnCounter => {
+                Statistics::Counter(verdict.sums.clone().unwrap_or_default(), Vec::new())
             }
+            Name::Echo | Name::Txn | Name::TxnListAppend => Statistics::Other,
         }
     }
 
@@ -57,6 +60,12 @@ impl Statistics {
     pub fn handle_event(&mut self, index: usize, event: &Op, line: &Json<'_>) {
         match self {
             Statistics::Set(set) => set.handle_event(index, event),
+            Statistics::Counter(sums, wrong_reads) => {
+                let sum = line.get("value").and_then(Json::as_int);
+                if event.is_final && sum.is_some_and(|sum| !sums.contains(sum)) {
+                    wrong_reads.push(event.quote(index, &event.operation));
+                }
+            }
             Statistics::Ids(range) => {
                 let Some(id) = line.get("id") else {
                     return;
@@ -78,6 +87,10 @@ impl Statistics {
     pub fn results(&self, verdict: &Verdict) -> Pairs {
         match self {
             Statistics::Set(set) => set.results(verdict),
+            Statistics::Counter(_, wrong_reads) if wrong_reads.is_empty() => Vec::new(),
+            Statistics::Counter(_, wrong_reads) => {
+                vec![(":errors", Edn::list(wrong_reads.iter().cloned()))]
+            }
             Statistics::Ids(range) => {
                 let range = range.iter().flatten().map(value);
                 vec![(":range", Edn::vector(range))]

@@ -70,8 +70,7 @@ impl Stalest {
                 Operation::Read => Operation::Read,
                 _ => Operation::Add,
             };
-            let quoted = Edn::Tagged("#jepsen.history.Op", Box::new(op.edn(index, &operation)));
-            self.ops.insert((*value, key), quoted);
+            self.ops.insert((*value, key), op.quote(index, &operation));
         }
     }
 

@@ -27,6 +27,24 @@ pub fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<Explai
     let mut counts = Counts::default();
     counts.problems.add(reason.to_owned());
 
+    // The real Maelstrom leaves no recording.
+    if !options.maelstrom {
+        count_messages(options, dir, &mut counts, &mut kinds)?;
+    }
+
+    // `RunResult::new` checks how the requests of each kind ended. That is unknown here, so their
+    // counts are added only afterwards.
+    let mut result = RunResult::new(options, counts, Verdict::default());
+    result.counts.kinds = kinds;
+    Ok(result.into())
+}
+
+fn count_messages(
+    options: &Options,
+    dir: &Path,
+    counts: &mut Counts,
+    kinds: &mut [KindCounts],
+) -> io::Result<()> {
     let nodes = options.node_ids();
     Stream::open(&dir.join(MESSAGES))?.for_each(|entry| {
         let RunEvent::Send { message, .. } = entry.event else {
@@ -48,11 +66,5 @@ pub fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<Explai
             counts.server.total += 1;
         }
         Ok(())
-    })?;
-
-    // `RunResult::new` checks how the requests of each kind ended. That is unknown here, so their
-    // counts are added only afterwards.
-    let mut result = RunResult::new(options, counts, Verdict::default());
-    result.counts.kinds = kinds;
-    Ok(result.into())
+    })
 }
