@@ -13,10 +13,12 @@ fn list_partitions(results: &str) -> Vec<&str> {
 #[ignore = "slow: ./run.sh test-long"]
 fn the_star_gets_the_same_partitions_and_its_own_directory() {
     let dir = empty_dir("both-stored");
-    let stdout = run_command(0, installed(&dir, "partition --virtual")).stdout;
+    // A virtual run ignores the variable.
+    let mut command = installed(&dir, "partition --virtual");
+    let stdout = run_command(0, command.env("MAELSTROM", "/bin/false")).stdout;
     assert!(stdout.lines().count() < 24, "too long:\n{stdout}");
     stdout.assert_contains("\nreport: store/latest/report.html\n");
-    assert!(dir.join(stdout.lines().last().unwrap().trim()).exists());
+    stdout.assert_ends_with("-star/report.html\n");
 
     let run = dir.join("store/latest").canonicalize().unwrap();
     let of_star = PathBuf::from(format!("{}-star", run.display()));

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use super::child::{Assignment, Child, Summary, notes_width};
-use super::{check_for_signal, job, maelstrom, open_run_dir, own_program, print};
+use super::{check_for_signal, job, open_run_dir, own_program, print};
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
 use crate::report::summary::{Layout, settings};
@@ -25,7 +25,7 @@ const HEADLINE_LINES: usize = 2;
 pub fn applies_to(options: &Options) -> bool {
     matches!(options.job, Job::Efficient | Job::Partition)
         && !options.output.has_settings
-        && !maelstrom::is_set()
+        && job::with_maelstrom(options.clone()).is_ok_and(|options| !options.maelstrom)
 }
 
 /// Runs both nodes, and prints one report. Returns whether to exit with status 0.
