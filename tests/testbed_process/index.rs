@@ -41,6 +41,7 @@ fn runs_are_listed_newest_first_with_their_node_and_time() {
         rows[0].assert_contains_all(&[">workload g-set<", ">hubcast, 2 nodes", ">PASS<", " UTC<"]);
         rows[1].assert_contains_all(&[">test -w echo<", ">dies (sh), 1 node", ">FAIL<", " UTC<"]);
         rows[2].assert_contains_all(&[">efficient<", ">flood, 2 nodes", " UTC<"]);
+        rows[2].assert_contains("data-label=\"Max latency");
     }
 }
 
@@ -60,7 +61,9 @@ fn a_story_is_finished_or_has_the_verdict_of_the_terminal() {
         ] {
             run_command(status, launch(&dir, command));
             let link = format!(">{command}<");
-            fetch_rows(&dir, launch)[0].assert_contains_all(&[link.as_str(), node, shown]);
+            let row = &fetch_rows(&dir, launch)[0];
+            row.assert_contains_all(&[link.as_str(), node, shown]);
+            row.assert_lacks("data-label=\"Max latency");
         }
     }
 }

@@ -49,6 +49,8 @@ struct Column {
     keys: &'static [&'static str],
     decimals: usize,
     unit: &'static str,
+    /// Whether the figure needs the steady reads of a test, which a story lacks.
+    needs_reads: bool,
 }
 
 const FIGURES: [Column; 4] = [
@@ -57,24 +59,28 @@ const FIGURES: [Column; 4] = [
         keys: &["ops"],
         decimals: 0,
         unit: "",
+        needs_reads: false,
     },
     Column {
         heading: "Msgs/op",
         keys: &["msgs_per_op"],
         decimals: 2,
         unit: "",
+        needs_reads: false,
     },
     Column {
         heading: "Median latency",
         keys: &["stable_latency_ms", "p50"],
         decimals: 0,
         unit: " ms",
+        needs_reads: true,
     },
     Column {
         heading: "Max latency",
         keys: &["stable_latency_ms", "p100"],
         decimals: 0,
         unit: " ms",
+        needs_reads: true,
     },
 ];
 
@@ -214,7 +220,8 @@ fn row(store: &Path, base: &str, run: &str, entry: &Entry) -> String {
     };
     let setup = escape_html(&describe_setup(&dir, run, entry, &results));
     let status = render_status(&entry.status);
-    let figures = FIGURES.map(|column| figure_cell(&column, &results));
+    let kind = Kind::of(name_of(run));
+    let figures = FIGURES.map(|column| figure_cell(&column, kind, &results));
     let figures = figures.concat();
     let started = timestamp::format_readable(entry.started);
     let files = file_links(&dir, &dir_url).join(" ");
@@ -226,10 +233,11 @@ fn row(store: &Path, base: &str, run: &str, entry: &Entry) -> String {
     )
 }
 
-/// Renders a run's cell in this column. It holds a dash if `results` lack the figure.
-fn figure_cell(column: &Column, results: &Json<'_>) -> String {
+/// Renders a run's cell in this column. It holds a dash if the run has no such figure.
+fn figure_cell(column: &Column, kind: Kind, results: &Json<'_>) -> String {
     let mut keys = column.keys.iter();
     let json = keys.try_fold(results, |json, key| json.get(key));
+    let json = json.filter(|_| kind == Kind::Test || !column.needs_reads);
     let Some(figure) = json.and_then(|json| json.to_string().parse::<f64>().ok()) else {
         return "<td class=\"n none\">&ndash;".into();
     };
