@@ -252,7 +252,7 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     }
 
     if challenges.virtual_time && (challenges.maelstrom || !challenges.has_nodes_in_memory()) {
-        return reject(caller::adapt_text(options::NOT_IN_MEMORY));
+        return reject(options::NOT_IN_MEMORY.into());
     }
     Ok(Command::Challenges(challenges))
 }
@@ -502,7 +502,7 @@ mod tests {
             ),
             (
                 "efficient --virtual --bin /bin/cat",
-                "broadcast with --bin target/release/flood",
+                "broadcast with --bin flood or star",
             ),
             ("trace --what", "unknown option '--what'"),
             ("trace one --bin", "--bin needs a value"),

@@ -4,7 +4,7 @@ use hubcast::config::UsageError;
 
 use super::nodes::NodeNaming;
 use super::{Concurrency, OPTIONS, Options, WORKLOAD, accepted, node_config};
-use crate::support::args::{self, caller};
+use crate::support::args;
 use crate::workloads::{self, Group};
 
 /// The maximum number of node processes. Each needs three pipes and three threads.
@@ -13,7 +13,7 @@ const MAX_PROCESSES: usize = 500;
 /// The error if `--virtual` is combined with another program or with `--maelstrom`.
 pub const NOT_IN_MEMORY: &str = "--virtual runs hubcast in memory, so it cannot be combined with --bin or \
      --maelstrom; leave --virtual out to test the program of --bin. (The exception is broadcast \
-     with --bin target/release/flood or target/release/star, unless that names a file of your own.)";
+     with --bin flood or star, unless that names a file of your own.)";
 
 /// Turns each `--name=value` into two arguments.
 fn split_attached_values(args: &[String]) -> Vec<String> {
@@ -105,7 +105,7 @@ impl Options {
             .as_ref()
             .is_none_or(|program| program.is_built_in() && self.is_broadcast());
         if self.virtual_time && (self.maelstrom || !can_run_in_memory) {
-            return reject(caller::adapt_text(NOT_IN_MEMORY));
+            return reject(NOT_IN_MEMORY);
         }
         if !self.faults.stall.is_zero() && (!self.virtual_time || self.nodes.bin.is_some()) {
             return reject("--stall-ms is for hubcast in memory: it needs --virtual, and no --bin");

@@ -106,20 +106,11 @@ pub fn is_maelstrom() -> bool {
     program_name() == "maelstrom"
 }
 
-/// Substitutes the program name the user typed into `text`. An installed `hubcast` has no `target`
-/// directory: `flood` and `star` sit next to it.
+/// Substitutes the program name the user typed into `text`.
 ///
 /// Only pass text the testbed wrote itself: a user's file could be called `./run.sh` too.
 pub fn adapt_text(text: &str) -> String {
-    let program = &caller().program;
-    let text = if is_hubcast() {
-        &text
-            .replace("target/release/flood", "flood")
-            .replace("target/release/star", "star")
-    } else {
-        text
-    };
-    text.replace(PLACEHOLDER, &quote(program))
+    text.replace(PLACEHOLDER, &quote(&caller().program))
 }
 
 /// Quotes a path for the shell, if necessary.
