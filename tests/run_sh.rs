@@ -501,10 +501,10 @@ fn run_sh_prints_the_same_help_as_the_testbed() {
 fn the_testbed_gets_the_script_name_and_the_callers_directory() {
     let caller = empty_dir("called from here");
     let script = root().join("run.sh");
-    let stub = "echo \"$RUN_SH|$RUN_SH_FROM\"";
+    let stub = "echo \"$RUN_SH from $RUN_SH_FROM\"";
     let mut command = command_with_cargo("variables", &script, &["trace", "my.story"], stub);
     let stdout = output(command.current_dir(&caller)).stdout;
-    let variables = format!("{}|{}", script.display(), caller.display());
+    let variables = format!("{} from {}", script.display(), caller.display());
     let last = stdout.lines().last();
     assert_eq!(last, Some(variables.as_str()), "last line of:\n{stdout}");
 }

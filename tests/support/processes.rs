@@ -5,6 +5,7 @@
 use std::borrow::BorrowMut;
 use std::ffi::c_int;
 use std::io::{BufRead, BufReader, Lines, Write};
+use std::ops::{Deref, DerefMut};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Output, Stdio};
@@ -12,8 +13,11 @@ use std::time::{Duration, Instant};
 
 #[path = "files.rs"]
 pub mod files;
+#[path = "screens.rs"]
+pub mod screens;
 #[path = "skip.rs"]
 pub mod skip;
+use screens::Reader;
 use skip::skip;
 
 /// The root of the source tree.
@@ -191,12 +195,18 @@ pub struct Exited {
 }
 
 impl Exited {
-    fn new(output: Output) -> Exited {
-        Exited {
+    /// Asserts that the [screen](screens) has no problems, if it is one of ours.
+    fn new(output: Output, reader: Option<Reader>) -> Exited {
+        let exited = Exited {
             status: output.status.code(),
             stdout: String::from_utf8(output.stdout).unwrap(),
             stderr: String::from_utf8(output.stderr).unwrap(),
-        }
+        };
+
+        let screen = exited.printed();
+        let problems = reader.map_or(Vec::new(), |reader| reader.find_problems(&screen));
+        assert!(problems.is_empty(), "{problems:#?} in:\n{screen}");
+        exited
     }
 
     /// Stdout, followed by stderr.
@@ -218,7 +228,7 @@ pub fn output(mut command: impl BorrowMut<Command>) -> Exited {
     let command = command.borrow_mut();
     // The harness shows this if the test fails.
     println!("{command:?}");
-    Exited::new(command.output().unwrap())
+    Exited::new(command.output().unwrap(), Reader::of(command))
 }
 
 /// Runs a command that must exit with this status.
@@ -227,16 +237,39 @@ pub fn run_command(status: i32, command: impl BorrowMut<Command>) -> Exited {
     output(command).with_status(status)
 }
 
+/// A running process, and who will read its output.
+pub struct Spawned {
+    child: Child,
+    reader: Option<Reader>,
+}
+
+impl Deref for Spawned {
+    type Target = Child;
+
+    fn deref(&self) -> &Child {
+        &self.child
+    }
+}
+
+impl DerefMut for Spawned {
+    fn deref_mut(&mut self) -> &mut Child {
+        &mut self.child
+    }
+}
+
 /// Starts a process with pipes for stdin, stdout and stderr.
-pub fn spawn_with_pipes(mut command: impl BorrowMut<Command>) -> Child {
+pub fn spawn_with_pipes(mut command: impl BorrowMut<Command>) -> Spawned {
     let command = command.borrow_mut().stdin(Stdio::piped());
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    command.spawn().unwrap()
+    Spawned {
+        child: command.spawn().unwrap(),
+        reader: Reader::of(command),
+    }
 }
 
 /// Reads a process's remaining output, and waits for it to exit.
-pub fn wait(child: Child) -> Exited {
-    Exited::new(child.wait_with_output().unwrap())
+pub fn wait(process: Spawned) -> Exited {
+    Exited::new(process.child.wait_with_output().unwrap(), process.reader)
 }
 
 /// Runs a process with this input until it exits.
@@ -276,7 +309,7 @@ pub fn read_request(id: i64) -> String {
 
 /// A running n1 that has replied to `init`.
 pub struct RunningNode {
-    pub child: Child,
+    pub child: Spawned,
     /// The node exits when this is dropped.
     pub stdin: ChildStdin,
     pub replies: Lines<BufReader<ChildStdout>>,

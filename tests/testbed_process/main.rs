@@ -24,6 +24,7 @@ mod recording;
 mod reports;
 mod star_in_python;
 mod store;
+mod suggestions;
 mod system;
 mod usage;
 mod vacuous;
