@@ -158,6 +158,16 @@ mod tests {
     }
 
     #[test]
+    fn the_options_page_names_the_commands_that_accept_its_options() {
+        let text = page("options");
+        let title = text.lines().next().unwrap();
+        for command in command_names().filter(|name| *name != "options") {
+            let accepts_them = accepted_options(command).starts_with(OPTIONS);
+            assert_eq!(title.contains(command), accepts_them, "for {command}");
+        }
+    }
+
+    #[test]
     fn documented_defaults_match_the_actual_defaults() {
         for command in ["test", "efficient", "partition", "crash", "workload"] {
             let words = command.replace("workload", "workload echo");

@@ -84,7 +84,7 @@ impl Challenges {
         self.chosen().filter(|run| self.has_program(run)).collect()
     }
 
-    /// Whether all chosen challenges can run in memory. The lesson's nodes only support
+    /// Whether all chosen challenges can run in memory. `flood` and `star` only support
     /// `broadcast`.
     pub fn has_nodes_in_memory(&self) -> bool {
         self.bin.as_ref().is_none_or(|program| {
