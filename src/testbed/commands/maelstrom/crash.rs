@@ -125,9 +125,10 @@ fn find_crashed_node(options: &Options, log: &str, dir: &Path) -> Option<Failure
     }
 
     let last_lines = diagnosis.describe_last_lines(ProcessState::Ended);
-    let file = file.display();
-    let mut text =
-        format!("{name} crashed with exit status {status}{last_lines}\nfull log: {file}");
+    let mut text = format!("{name} crashed with exit status {status}{last_lines}");
+    if file.is_file() {
+        text += &format!("\nfull log: {}", file.display());
+    }
     // Maelstrom leaves no recording that the testbed can read.
     if let Some(message) = diagnosis.last_echo() {
         text += &format!("\nthe last message that it logged: {message}");
