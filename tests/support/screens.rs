@@ -5,8 +5,9 @@
 
 use std::ffi::OsStr;
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use super::files::list_visible;
 use super::{as_typed, dir, split_words};
@@ -120,7 +121,8 @@ impl Reader {
     }
 
     /// Starts a suggested command in a source tree where no directory can be created. A command
-    /// that only reads runs to its end. Any other stops once it has accepted its arguments.
+    /// that only reads runs to its end, or until it serves a page. Any other stops once it has
+    /// accepted its arguments.
     fn try_command(&self, command: &str) -> Result<(), String> {
         let words = split_words(command);
         let is_as_typed = match &self.run_sh {
@@ -146,11 +148,20 @@ impl Reader {
         let mut testbed = as_typed(testbed, "testbed", &sources, "");
         testbed.args(&words[1..]);
         testbed.env("RUN_SH_FROM", self.dir.canonicalize().unwrap());
-        let output = testbed.output().unwrap();
+        testbed.env_remove("BROWSER");
+        testbed.stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut testbed = testbed.spawn().unwrap();
+
+        let mut lines = BufReader::new(testbed.stdout.take().unwrap()).lines();
+        let is_serving = lines.any(|line| line.unwrap().contains("http://"));
+        if is_serving {
+            testbed.kill().unwrap();
+        }
+        let output = testbed.wait_with_output().unwrap();
 
         let error = String::from_utf8_lossy(&output.stderr);
         let is_blocked = output.status.code() == Some(1) && error.contains("Not a directory");
-        if output.status.success() || is_blocked {
+        if output.status.success() || is_blocked || is_serving {
             Ok(())
         } else {
             Err(error.trim_end().into())
