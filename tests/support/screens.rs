@@ -1,7 +1,7 @@
 //! Checks that every path on a screen exists, and that every command it suggests is valid.
 //!
-//! Three things are exempt: what a node printed, what the user typed, and the help, whose examples
-//! the unit tests of `cli` parse.
+//! Three things are exempt: what a node or a panic printed, what the user typed, and the help, whose
+//! examples the unit tests of `cli` parse.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -98,7 +98,7 @@ impl Reader {
             let is_path = PATH_PREFIXES.iter().any(|start| path.starts_with(start));
             let is_exempt = || {
                 let is_typed = self.typed.iter().any(|arg| arg.contains(&path));
-                is_typed || self.is_from_node(&path)
+                is_typed || is_place_of_panic(&path) || self.is_from_node(&path)
             };
             if is_path && !self.has_path_at(&words[index..]) && !is_exempt() {
                 missing.push(path);
@@ -207,6 +207,11 @@ fn exists(dir: &Path, path: &str) -> bool {
 
     let parent = dir.join(parent);
     parent.is_dir() && list_visible(parent).iter().any(|dir| exists(dir, rest))
+}
+
+/// Whether a path ends in a line number. Rust gives it as it was where the program was compiled.
+fn is_place_of_panic(path: &str) -> bool {
+    path.contains(".rs:")
 }
 
 /// Removes the quotes and punctuation around a path.

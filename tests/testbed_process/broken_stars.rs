@@ -152,7 +152,9 @@ fn a_panic_names_its_line_in_virtual_time() {
     let traced = run_command(1, testbed_beside(&dir, "trace --bin star"));
     traced.stdout.assert_contains("flushes the batch");
     traced.stdout.assert_lacks("silence");
-    traced.stderr.assert_contains_all(&[&place, "out of range"]);
+    traced
+        .stderr
+        .assert_contains_all(&[place.as_str(), "out of range"]);
 
     for args in [
         "efficient --virtual --verbose",
