@@ -99,14 +99,15 @@ fn describe_panic(panic: &PanicHookInfo<'_>) -> String {
         Some(format!("src{file}{position}"))
     };
     let Some(mut place) = find("/star.rs:") else {
-        return format!("it {panic}");
+        return format!("it {panic}").replacen('\n', " ", 1);
     };
     if let Some(in_module) = find("/star/json.rs:").or_else(|| find("/star/message.rs:")) {
         place = format!("{in_module}, called from {place}");
     }
 
-    // This is "panicked at LOCATION:", and then the message on lines of its own.
+    // This is "panicked at LOCATION:", and then the message on lines of its own. A verdict shows
+    // only the first line of a reason, so the message moves up.
     let text = panic.to_string();
     let (_, message) = text.split_once('\n').unwrap_or_default();
-    format!("it panicked at {place}:\n{message}")
+    format!("it panicked at {place}: {message}")
 }
