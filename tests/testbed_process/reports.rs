@@ -120,18 +120,26 @@ fn partition_shows_recovery_per_fault_kind_and_the_median() {
         .lines()
         .skip_while(|line| !line.starts_with("partition  "))
         .skip(1)
-        .take_while(|line| !line.is_empty())
+        .take_while(|line| !line.starts_with("reached: "))
+        // Who was cut off may go on a line of its own.
+        .filter(|line| !line.starts_with(' '))
         .collect();
-    let (median, rows) = rows.split_last().unwrap();
+    let [earlier @ .., last, median] = &rows[..] else {
+        panic!("expected a table of partitions:\n{stdout}");
+    };
+    last.assert_starts_with("hub ");
     median.assert_starts_with("median ");
     median.assert_ends_with(" ms");
-    let kinds = BTreeSet::from_iter(rows.iter().map(|row| row.split(' ').next()));
+    let kinds = BTreeSet::from_iter(earlier.iter().map(|row| row.split(' ').next()));
     assert!(
-        kinds.len() >= 3 && kinds.len() == rows.len(),
+        kinds.len() >= 3 && kinds.len() == earlier.len(),
         "expected at least 3 fault kinds, with one row each:\n{stdout}"
     );
     assert!(
-        rows.iter().all(|row| row.contains(" ms  ")),
+        earlier
+            .iter()
+            .chain([last])
+            .all(|row| row.contains(" ms  ")),
         "each fault's row should give a time before who was cut off:\n{stdout}"
     );
 }
@@ -265,9 +273,9 @@ report: target/runs/efficient/report.html
 fn partition_keeps_the_rows_that_scripts_read() {
     let stdout = run(0, "nothing-lost", "partition --virtual").stdout;
     for line in [
-        "messages per operation       2.51        1.60",
-        "stable latency, median     595 ms      725 ms",
-        "stable latency, maximum   3164 ms     4620 ms",
+        "messages per operation       2.46        1.67",
+        "stable latency, median     576 ms      591 ms",
+        "stable latency, maximum   3208 ms     3475 ms",
         "PASS: no values lost; all 976 reached all 25 nodes despite 6 partitions",
     ] {
         assert!(
