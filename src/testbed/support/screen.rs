@@ -167,9 +167,11 @@ fn shorten(text: &str, max: usize) -> String {
     }
 
     // Remove the middle row until a line is free for the dots. `gap` is the index where they go.
+    // The first row with text goes last, because the end of a sentence alone says nothing.
+    let opening = 1 + usize::from(text.starts_with('\n'));
     let mut gap = 0;
     while !rows.is_empty() && height(&rows.concat()) >= max {
-        gap = rows.len() / 2;
+        gap = (rows.len() / 2).max(opening).min(rows.len() - 1);
         rows.remove(gap);
     }
     if rows.concat().trim().is_empty() {
@@ -183,6 +185,11 @@ fn shorten(text: &str, max: usize) -> String {
 mod tests {
     use super::*;
     use crate::test_text::Text;
+
+    #[test]
+    fn a_paragraph_cut_to_one_line_keeps_its_start() {
+        assert_eq!(shorten("\none\ntwo\nthree\n", 3), "\none\n  ...\n");
+    }
 
     #[test]
     fn a_quotation_is_shown_whole_or_not_at_all() {
