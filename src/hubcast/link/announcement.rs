@@ -1,8 +1,9 @@
-//! What both ends do while an [announced](Link::announce) segment is on its way.
+//! How long an [announced](Link::announce) segment may be on its way.
 //!
-//! Nothing else gets through in that direction, so the receiver cannot tell whether the sender is
-//! alive. The other direction is free, though. The receiver keeps sending acks on it, and the sender
-//! needs no other route for as long as they arrive.
+//! Nothing else gets through in that direction, so probes go unanswered, and the link
+//! [stalls](Link::is_stalled) at both ends. Messages in the other direction do not change that:
+//! they prove only that the neighbour can send. But both ends know when the segment should have
+//! arrived, and until then they keep large items off other routes.
 
 use super::*;
 
@@ -35,24 +36,26 @@ impl<I: Item> Link<I> {
         (until > now && !self.incoming.contains(offset)).then_some(until)
     }
 
-    /// When to send the next ack, if this node is waiting for an announced segment. The neighbour
-    /// expects one in every ack delay.
-    pub(super) fn next_sign_of_life(&self, now: Instant) -> Option<Instant> {
-        self.announced_until(now).map(|_| now + self.ack_delay / 2)
-    }
-
-    /// Takes `segment` as a sign of life, if the neighbour is waiting for this node's large segment.
-    /// It must have replied to the announcement, or it may be able to send but not receive.
-    pub(super) fn track_receiver(&mut self, now: Instant, segment: &Segment<I>) {
+    /// Records whether `segment` replies to this node's announcement. Until one does, the neighbour
+    /// may have been unreachable all along.
+    pub(super) fn track_receiver(&mut self, segment: &Segment<I>) {
         let Some(flight) = self.outgoing.flights.front_mut() else {
             return;
         };
 
         // The announcement has the same timestamp as the flight.
-        let is_large = self.window.transfer_time(flight.load) > ACK_DELAY;
-        flight.is_awaited |= is_large && segment.echo == Some(flight.sent_at.as_micros());
-        if flight.is_awaited {
-            self.allow_ack_delay(now);
+        let transfer_time = self.window.transfer_time(flight.load);
+        let is_reply = segment.echo == Some(flight.sent_at.as_micros());
+        if is_reply && transfer_time > ACK_DELAY {
+            flight.awaited_until = Some(flight.sent_at + transfer_time.min(MAX_ANNOUNCED));
         }
+    }
+
+    /// Until when an announced segment may be on its way, in either direction; `now` if none is.
+    pub(crate) fn busy_until(&self, now: Instant) -> Instant {
+        let flight = self.outgoing.flights.front();
+        let sending_until = flight.and_then(|flight| flight.awaited_until);
+        let until = sending_until.max(self.announced_until(now));
+        until.unwrap_or(now).max(now)
     }
 }

@@ -73,12 +73,11 @@
 //! - Items count as lost only once a gap or an echoed timestamp shows that later ones arrived.
 //! - Probes are empty.
 //! - A timeout makes the link suspect only after a *grace period* that grows with the load.
-//! - A very large segment is announced by an ack, so the receiver extends its grace period too.
-//!   While it waits, it sends signs of life (`announcement.rs`).
-//! - If a probe goes unanswered in that period, with no sign of life, the link is *stalled*: it
-//!   carries on, but the node looks for another route. So a failover does not wait for a large
-//!   message. To keep that route from carrying the same message, it may *defer* large items
-//!   (`deferral.rs`).
+//! - A very large segment is announced by an ack, so the receiver extends its grace period too
+//!   (`announcement.rs`).
+//! - If a probe goes unanswered in that period, at either end, the link is *stalled*: it carries
+//!   on, but the node looks for another route. So a failover does not wait for a large message. To
+//!   keep that route from carrying the same message, it may *defer* large items (`deferral.rs`).
 //!
 //! Detection takes time, and retransmissions can be lost too. So after a loss, the next deltas also
 //! repeat the items in flight, provided that costs no extra message. This fills a gap before it is

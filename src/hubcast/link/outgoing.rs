@@ -71,8 +71,8 @@ pub struct Flight {
     pub is_resent: bool,
     /// Whether the items need to be retransmitted.
     pub is_lost: bool,
-    /// Whether the neighbour has replied to the announcement of these items.
-    pub is_awaited: bool,
+    /// When the items should have arrived, if the neighbour has replied to their announcement.
+    pub awaited_until: Option<Instant>,
     /// The bytes in flight when these items were last sent, including the items themselves.
     pub load: usize,
 }
@@ -315,7 +315,7 @@ impl<I: Item> Outgoing<I> {
             sent_at: now,
             is_resent: start < nxt,
             is_lost: false,
-            is_awaited: false,
+            awaited_until: None,
             load: self.flight_bytes,
         };
         self.flights.insert(first, flight);

@@ -249,7 +249,7 @@ impl<I: Item> Link<I> {
             .report_gaps(now, self.round_trip.longest(), &self.limits);
 
         // This segment carries the pending ack.
-        self.ack.deadline = self.next_sign_of_life(now);
+        self.ack.deadline = None;
         self.ack.new_items = 0;
         // If there are more gaps than one segment can report, the next segment follows immediately.
         self.ack.is_due = self.is_report_due(now);

@@ -2,8 +2,9 @@
 //!
 //! A link that [stalls](crate::link::Link::is_stalled) on an announced segment is either down or
 //! still carrying it. The node looks for another route at once, so that small items are not held
-//! up. But all the children of a hub stall together. If the hub is alive, they would pass their
-//! copies of the large item to each other, and each of those links would stall in its turn.
+//! up. But if the link is healthy, its sender would send the large item a second time. And all the
+//! children of a hub stall together: they would pass their copies to each other, and each of those
+//! links would stall in its turn.
 //!
 //! So the node's other backup links [defer](crate::link#loss-and-retransmission) large items, in
 //! both directions, until the announced time is over. If the stalled link recovers first, they
@@ -40,8 +41,8 @@ impl Deferrals {
 
             if neighbour.kind.is_needed() || neighbour.is_tree_parent() {
                 self.by_link.push((index, neighbour.contact.defer_until()));
-                if neighbour.link.is_stalled() {
-                    self.by_link.push((index, announced));
+                if is_slow(neighbour) {
+                    self.by_link.push((index, neighbour.link.busy_until(now)));
                 }
             }
         }
@@ -73,4 +74,13 @@ impl Deferrals {
         }
         until - now
     }
+}
+
+/// Whether there is evidence that a transfer on this link takes long. On a fast network, the
+/// announced time is far too generous to wait for.
+///
+/// An idle node sends no probes, so its link never stalls. But a neighbour whose last segment asked
+/// for a deferral has had a slow link itself, and may now be passing the same item on.
+fn is_slow(neighbour: &Neighbour<impl Item>) -> bool {
+    neighbour.link.is_stalled() || !neighbour.contact.reach.deferral.is_zero()
 }

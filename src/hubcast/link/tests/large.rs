@@ -106,10 +106,7 @@ scripts! {
     fn an_announced_segment_extends_the_grace_period(measured) "
         0      < ack 100 next 2000; ping         > ack 0 probe
         210                                      > ack 0 probe = not suspect
-        # Signs of life go out between the probes.
-        710                                      > ack 0
         1210                                     > ack 0 probe = not suspect
-        1710                                     > ack 0
         2000                                     > ack 0 probe = suspect
     "
 

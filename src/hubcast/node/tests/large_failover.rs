@@ -122,15 +122,58 @@ fn a_deferred_value_is_sent_once_the_announced_time_is_over() {
     assert_holds_after(&mut network, 4000, 1, 3);
 }
 
-#[test]
-fn a_large_value_gets_round_a_hub_that_dies_during_the_transfer() {
+/// A cluster in which n2 has been sending a large value to the hub for 2 s. It has announced
+/// 12.2 s, and the hub has replied. Other messages are fast from now on.
+fn during_upload() -> Network {
     let mut network = cluster(4);
     network.bandwidth = Some(LARGE as u64 / 60);
     broadcast(&mut network, 2, LARGE);
     network.run(ms(2000));
-
-    network.isolate(0);
     network.bandwidth = None;
+    network
+}
+
+#[test]
+fn only_the_large_value_waits_if_the_hub_dies_during_its_upload() {
+    let mut network = during_upload();
+    network.isolate(0);
+    broadcast(&mut network, 2, 2);
+    assert_holds_after(&mut network, 3000, 3, 2);
+
+    assert_holds_after(&mut network, 7000, 3, 2);
+    assert_holds_after(&mut network, 1500, 3, 3);
+}
+
+#[test]
+fn a_small_value_gets_round_a_one_way_cut_during_an_upload() {
+    let mut network = during_upload();
+    network.cuts.insert((2, 0));
+    broadcast(&mut network, 2, 2);
+
+    // The hub's deltas keep reaching n2.
+    for number in 0..15 {
+        network.write(0, number, 0);
+        network.run(ms(200));
+    }
+    assert_holds_after(&mut network, 500, 3, 17);
+}
+
+#[test]
+fn a_small_value_gets_round_a_one_way_cut_during_a_download() {
+    let mut network = cluster(4);
+    broadcast(&mut network, 0, LARGE);
+    assert_holds_after(&mut network, 5000, 3, 2);
+
+    // After a restart, only n3 needs the large value.
+    network.bandwidth = Some(LARGE as u64 / 60);
+    network.restart(3);
+    network.run(ms(1500));
+    let to_hub = link(&network, 3, "n0").unwrap();
+    assert!(to_hub.announced_until(network.now).is_some());
+
+    network.bandwidth = None;
+    network.cuts.insert((0, 3));
+    broadcast(&mut network, 0, 2);
     assert_holds_after(&mut network, 4000, 3, 2);
 }
 
@@ -176,6 +219,29 @@ fn slow_links_carry_a_large_value_about_once_under_load() {
             "{hubs} hubs, from n{origin}, shared {is_shared}: the nodes got {copies:?} copies"
         );
     }
+}
+
+/// n1 stalls while it gets the value, so its leaves open bridges. They are too idle to stall in
+/// their turn, and learn that n1 has recovered only after they have got the value from it.
+#[test]
+fn idle_leaves_do_not_send_a_large_value_across_their_bridges() {
+    const BYTES: usize = LARGE / 2;
+    let config = Config {
+        hubs: Some(2),
+        ..config(Name::Broadcast)
+    };
+    let mut network = Network::with_config(config, Limits::default(), 12, ms(13));
+    network.bandwidth = Some(100_000);
+
+    for number in 0..15 {
+        if number == 3 {
+            broadcast(&mut network, 2, BYTES);
+        }
+        network.write(3, number, 0);
+        network.run(ms(2000));
+    }
+    (0..12).for_each(|node| assert_holds_after(&mut network, 0, node, 16));
+    network.assert_received_less(&Vec::from_iter(0..12), 3 * BYTES);
 }
 
 #[test]
