@@ -55,8 +55,8 @@
 //! **Changing links:** in some runs, a fault lasts for most of an hour, and the working links
 //! change every few minutes. Connected nodes must converge within a minute of each change.
 //!
-//! **Slow links:** in some runs, nothing fails, but one value takes seconds to cross each link. No
-//! node may be sent it more than twice.
+//! **Slow links:** in some runs, one value takes seconds to cross each link. No node may be sent it
+//! more than twice. Or its first link is cut meanwhile, and small values must soon get round that.
 //!
 //! **Limits:** about half of the runs shrink a random subset of the node's
 //! [limits](hubcast::limits), so that short runs reach them. The time limits grow accordingly.
@@ -208,12 +208,14 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn slow_links_do_not_multiply_a_large_value() {
+    fn a_large_value_is_not_multiplied_and_holds_up_no_failover() {
         let plans = (0..).map(|seed| Plan::draw_for(Some(Name::Broadcast), seed));
         let plans = plans.filter(|plan| plan.large_value_bytes.is_some());
-        for plan in plans.take(full_or_reduced(40, 10)) {
-            assert_eq!(run(&plan).map(|_| ()), Ok(()), "seed {}", plan.seed);
+        let mut total = Statistics::default();
+        for plan in plans.take(full_or_reduced(60, 12)) {
+            total.add(&run(&plan).unwrap_or_else(|text| panic!("seed {}: {text}", plan.seed)));
         }
+        assert!(total[Counter::CutUploads] > 0, "some upload should be cut");
     }
 
     #[test]

@@ -34,6 +34,7 @@ counters! {
     GossipRuns "runs without the replicated log"
     RunsWithComponents "of those in which components had to converge"
     SplitsChecked "long splits whose messages were counted"
+    CutUploads "links cut during a large transfer, and bypassed in time"
     Survivors "clusters that converged despite dead nodes"
     RunsWithStalls "runs with stalls"
     RunsWithJvmDelays "runs with JVM-like delays"

@@ -72,6 +72,11 @@ pub trait Invariants {
     /// Checks a node's state after its turn.
     fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), Violation>;
 
+    /// Whether a node's set contains a client's value. Only the two sets have such values.
+    fn has_value(&self, _node: usize, _value: i64) -> bool {
+        false
+    }
+
     /// Whether the nodes of a connected component have the same state.
     fn is_synced(&self, nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool;
 

@@ -129,6 +129,10 @@ impl<const G_SET: bool> Invariants for SetChecker<G_SET> {
         Ok(())
     }
 
+    fn has_value(&self, node: usize, value: i64) -> bool {
+        self.expected[node].contains(value)
+    }
+
     fn is_synced(&self, nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
         let values = |node: usize| self.values_of(nodes[node].as_ref());
         component

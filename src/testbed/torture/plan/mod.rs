@@ -35,7 +35,7 @@ pub use load::{BULK_KEY_BYTES, Call, Stream};
 pub use operator::Resize;
 pub use shrink::shrink;
 pub use slow_links::VALUE_FILLER;
-pub use time_limits::{CHANGED_LINKS_LIMIT, CLIENT_TIMEOUT};
+pub use time_limits::{CHANGED_LINKS_LIMIT, CLIENT_TIMEOUT, DETOUR_LIMIT};
 pub use traits::Traits;
 pub use values::Substitutes;
 
@@ -94,8 +94,8 @@ pub struct Plan {
     /// Whether the only fault is a long series of partial partitions, in a small cluster with
     /// default settings. Connected nodes must then converge within a minute of each change.
     pub has_changing_links: bool,
-    /// The size of the one large value in a run whose links are slow, but never fail. No node may
-    /// be sent that value more than twice.
+    /// The size of the one large value in a run whose links are slow. If no link fails, no node
+    /// may be sent that value more than twice. If one does, small values must not wait for it.
     pub large_value_bytes: Option<usize>,
 }
 

@@ -1,15 +1,17 @@
-//! Draws a plan in which one large value crosses [slow but healthy links](Plan::large_value_bytes).
+//! Draws a plan in which one large value crosses [slow links](Plan::large_value_bytes).
 //!
 //! A link is silent for seconds while it carries the value. Small values keep arriving, so the
-//! nodes notice that silence, and open backup links.
+//! nodes notice that silence, and open backup links. In a third of these plans, the value's first
+//! link is cut during the transfer, so that the backup links are really needed.
 
 use std::time::Duration;
 
 use hubcast::config::Config;
 use hubcast::time::Instant;
+use hubcast::tree;
 
 use super::draw::{draw_ms, pick};
-use super::{Bandwidth, Plan, Request};
+use super::{Bandwidth, Fault, FaultEffect, Plan, Request};
 use crate::support::rng::Rng;
 use crate::world::network::NetworkConfig;
 
@@ -19,10 +21,13 @@ pub const VALUE_FILLER: u8 = b'#';
 /// How many times the load outlasts the value's transfer: once for each hop, and once to spare.
 const TRANSFERS: u32 = 5;
 
+/// The least size of a value whose upload is cut. It takes over 6 s, and is announced for over 12.
+const MIN_CUT_BYTES: u64 = 800_000;
+
 impl Plan {
-    /// Replaces one in 25 of the plans for a set with such a plan. Returns whether it did.
+    /// Replaces 6% of the plans for a set with such a plan. Returns whether it did.
     pub(super) fn draw_slow_links(&mut self, rng: &mut Rng) -> bool {
-        if !self.entry().is_set || !rng.chance(0.04) {
+        if !self.entry().is_set || !rng.chance(0.06) {
             return false;
         }
 
@@ -33,7 +38,12 @@ impl Plan {
             is_shared: false,
             start: Instant::ZERO,
         };
-        let bytes = (bandwidth.bytes_per_second * (2 + rng.below(7))) as usize;
+        let is_cut = rng.chance(1.0 / 3.0);
+        let bytes = if is_cut {
+            MIN_CUT_BYTES + rng.below(200_000)
+        } else {
+            bandwidth.bytes_per_second * (2 + rng.below(7))
+        } as usize;
         let sent_at = Instant::ZERO + draw_ms(rng, 4000, 6000);
 
         *self = Plan {
@@ -54,12 +64,20 @@ impl Plan {
             large_value_bytes: Some(bytes),
             ..Plan::default()
         };
-        self.draw_load_with_large_value(sent_at, bytes, rng);
+        self.draw_regular_load(rng);
+
+        let large = self.find_request_after(sent_at);
+        let filler = char::from(VALUE_FILLER).to_string().repeat(bytes);
+        self.substitutes
+            .insert(large as i64, format!(r#""{filler}""#));
+        if is_cut {
+            self.draw_cut_upload(large, rng);
+        }
         true
     }
 
-    /// Adds values at a regular rate until the end. The first after `sent_at` has this many bytes.
-    fn draw_load_with_large_value(&mut self, sent_at: Instant, bytes: usize, rng: &mut Rng) {
+    /// Adds values at a regular rate until the end. Each value is its request's index.
+    fn draw_regular_load(&mut self, rng: &mut Rng) {
         let interval = Duration::from_millis(pick(rng, &[20, 100, 100, 500, 2000]));
         let mut time = Instant::ZERO;
         while time < self.heal {
@@ -67,10 +85,31 @@ impl Plan {
             self.requests.push(Request { time, node, value });
             time = time + interval;
         }
+    }
 
-        let index = self.requests.partition_point(|it| it.time < sent_at);
-        let filler = char::from(VALUE_FILLER).to_string().repeat(bytes);
-        self.substitutes
-            .insert(index as i64, format!(r#""{filler}""#));
+    /// Moves the request with the index `large` to a leaf, and cuts the leaf's link to its parent
+    /// after the announcement, in one direction or both. The leaf gets a small value just then.
+    fn draw_cut_upload(&mut self, large: usize, rng: &mut Rng) {
+        let leaf = self.nodes - 1;
+        let small = self.find_request_after(self.requests[large].time + draw_ms(rng, 1000, 3000));
+        self.requests[large].node = leaf;
+        self.requests[small].node = leaf;
+
+        let parent = tree::place(self.nodes, self.hubs(), leaf).parent;
+        let parent = parent.expect("the last of several nodes should have a parent");
+        let mut directions = vec![(leaf, parent)];
+        if rng.chance(0.5) {
+            directions.push((parent, leaf));
+        }
+        self.faults.push(Fault {
+            start: self.requests[small].time,
+            end: self.heal,
+            effect: FaultEffect::Partition("upload", directions),
+        });
+    }
+
+    /// The index of the first request at `time` or later.
+    fn find_request_after(&self, time: Instant) -> usize {
+        self.requests.partition_point(|it| it.time < time)
     }
 }

@@ -23,6 +23,11 @@ const SIMPLE_PARTITION_LIMIT: Duration = Duration::from_millis(1300);
 /// the minute that `protocol.md` allows.
 pub const CHANGED_LINKS_LIMIT: Duration = Duration::from_secs(60);
 
+/// How long small values have to get round a link that is cut during a
+/// [large transfer](Plan::large_value_bytes): two ack delays until the link stalls, and as long
+/// again to find a backup hub and deliver them.
+pub const DETOUR_LIMIT: Duration = Duration::from_secs(6);
+
 /// A voter's longest retransmission timeout.
 const VOTER_TIMEOUT: Duration = Duration::from_secs(3);
 

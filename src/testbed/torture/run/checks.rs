@@ -239,6 +239,31 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Checks that every node has the small values that were sent up to `cut_at`, when a link was
+    /// cut during a large transfer.
+    pub(super) fn check_detour(&mut self, cut_at: Instant) -> Result<(), Violation> {
+        let plan = self.plan;
+        let small_values = plan
+            .requests
+            .iter()
+            .filter(|request| request.time <= cut_at)
+            .map(|request| request.value)
+            .filter(|&value| plan.substitutes.text(value).is_none());
+
+        for value in small_values {
+            let lacks_value = |&node: &usize| !self.invariants.has_value(node, value);
+            if let Some(node) = (0..plan.nodes).find(lacks_value) {
+                return Err(Violation::SlowDetour {
+                    node,
+                    value,
+                    cut_at,
+                });
+            }
+        }
+        self.statistics[Counter::CutUploads] += 1;
+        Ok(())
+    }
+
     /// The connected components with at least two nodes.
     fn components(&self) -> Vec<Vec<usize>> {
         let is_running = |node: &usize| self.pauses[*node] + self.kills[*node] == 0;

@@ -273,7 +273,8 @@ impl Run<'_> {
         dest: usize,
         line: &[u8],
     ) -> Result<(), Violation> {
-        let Some(bytes) = self.plan.large_value_bytes else {
+        let is_healthy = self.plan.faults.is_empty();
+        let Some(bytes) = self.plan.large_value_bytes.filter(|_| is_healthy) else {
             return Ok(());
         };
 

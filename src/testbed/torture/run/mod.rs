@@ -14,7 +14,7 @@ use hubcast::link::LinkState;
 use hubcast::time::Instant;
 
 use super::invariants::{Invariants, create_checker};
-use super::plan::{CHANGED_LINKS_LIMIT, Call, Plan};
+use super::plan::{CHANGED_LINKS_LIMIT, Call, DETOUR_LIMIT, Plan};
 use super::statistics::{Counter, Statistics};
 use super::violation::{RunError, Violation};
 use crate::nodes::cluster::{Cluster, Next};
@@ -73,6 +73,10 @@ enum Planned {
     EndFault(usize),
     /// The time is up for some requests' values to reach every node that is connected to theirs.
     CheckComponents,
+    /// The time is up for small values to get round a link that was cut during a large transfer.
+    CheckDetour {
+        cut_at: Instant,
+    },
     /// A node's journal is copied, so that a later fault can restore it as of this time.
     CopyJournal {
         node: usize,
@@ -270,6 +274,10 @@ fn schedule_faults(plan: &Plan, cluster: &mut Cluster<Planned>) {
     for (index, fault) in plan.faults.iter().enumerate() {
         cluster.schedule(fault.start, Planned::BeginFault(index));
         cluster.schedule(fault.end, Planned::EndFault(index));
+        if plan.large_value_bytes.is_some() {
+            let cut_at = fault.start;
+            cluster.schedule(cut_at + DETOUR_LIMIT, Planned::CheckDetour { cut_at });
+        }
         if let Some(kill) = fault.kill() {
             for (&node, &time) in &kill.copies {
                 cluster.schedule(time, Planned::CopyJournal { node, time });
@@ -515,6 +523,7 @@ impl<'a> Run<'a> {
             }
             Planned::Heal => self.heal()?,
             Planned::CheckComponents => self.check_convergence(self.last_change)?,
+            Planned::CheckDetour { cut_at } => self.check_detour(cut_at)?,
 
             // The operator backs up a journal, ends a step of a rolling restart, or resizes the
             // cluster. In a resize, each node stops, and then gets the new node list (`Relist`).

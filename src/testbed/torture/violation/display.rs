@@ -53,6 +53,15 @@ impl Display for Violation {
                 "the nodes {component:?} have been connected since {since} s, but their states \
                  differ; item counts: {item_counts:?}"
             ),
+            Self::SlowDetour {
+                node,
+                value,
+                cut_at,
+            } => write!(
+                f,
+                "n{node} still lacks the small value {value}, which was sent by {cut_at} s, when \
+                 the large value's link was cut"
+            ),
 
             // A node's turn.
             Self::UnexpectedExit { node } => {

@@ -49,6 +49,12 @@ pub enum Violation {
         since: Instant,
         item_counts: Vec<u64>,
     },
+    /// Small values soon get round a link that is cut during a large transfer.
+    SlowDetour {
+        node: usize,
+        value: i64,
+        cut_at: Instant,
+    },
 
     // A node's turn.
     /// A node exits only because of an injected fault.
