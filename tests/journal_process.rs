@@ -17,6 +17,10 @@ use processes::{
 };
 use text::Text;
 
+/// Limits files to 16 blocks (512 bytes each in POSIX). Without the trap, a signal would kill the
+/// node before it saw the error.
+const SMALL_DISK: &str = "trap '' XFSZ; ulimit -f 16";
+
 fn broadcast(value: i64) -> String {
     processes::broadcast(value, value)
 }
@@ -33,6 +37,14 @@ impl DataDir {
     fn node(&self) -> Command {
         let mut command = hubcast(&["--data-dir"]);
         command.arg(&self.0);
+        command
+    }
+
+    /// Like [`node`](DataDir::node), but runs the shell commands in `setup` first.
+    fn node_after(&self, setup: &str) -> Command {
+        let script = format!("{setup}; exec \"$0\" \"$@\"");
+        let mut command = processes::shell(&script, env!("CARGO_BIN_EXE_hubcast"));
+        command.arg("--data-dir").arg(&self.0);
         command
     }
 
@@ -151,6 +163,39 @@ fn an_unacknowledged_value_is_stored_before_a_read_or_an_exit() {
     let output = dir.run_node(&broadcast_without_reply(4));
     assert_eq!(output.stdout.lines().count(), 1);
     assert_eq!(dir.restart_node().values, [3, 4]);
+}
+
+/// Starts a `lin-kv` node, and sends it a first write. That admits the node, and needs no reply.
+fn admit_without_reply(mut command: Command, value: &str) -> RunningNode {
+    let mut node = RunningNode::start(command.args(["--workload", "lin-kv"]));
+    let write = request(2, &format!(r#""type":"write","key":1,"value":"{value}""#));
+    node.send(write.replace("\"msg_id\"", "\"id\""));
+    node
+}
+
+#[test]
+fn an_admission_is_stored_before_it_is_logged() {
+    let dir = DataDir::new("admitted");
+    let log = processes::dir("admitted").join("n1.log");
+    let setup = format!("exec 2>{}", processes::quote(&log));
+    let mut node = admit_without_reply(dir.node_after(&setup), "first");
+    let read_log = || std::fs::read_to_string(&log).unwrap();
+    processes::wait_until(|| read_log().contains("event=admitted"));
+    node.child.kill().unwrap();
+    node.child.wait().unwrap();
+
+    let mut node = RunningNode::start(dir.node().args(["--workload", "lin-kv"]));
+    node.send(request(2, r#""type":"read","key":1"#));
+    node.next_reply().assert_contains("first");
+}
+
+#[test]
+fn an_admission_that_cannot_be_stored_is_not_logged() {
+    let dir = DataDir::new("not-admitted");
+    let node = admit_without_reply(dir.node_after(SMALL_DISK), &"x".repeat(20_000));
+    let log = node.stop().with_status(1).stderr;
+    log.assert_contains("cannot write");
+    log.assert_lacks("event=admitted");
 }
 
 #[test]
@@ -393,11 +438,7 @@ fn rejects_a_data_directory_that_is_a_file() {
 #[test]
 fn a_full_disk_stops_the_node_before_it_acknowledges() {
     let dir = DataDir::new("full");
-    // Limit files to 16 blocks (512 bytes each in POSIX). Without the trap, a signal would kill the
-    // node before it saw the error.
-    let script = "trap '' XFSZ; ulimit -f 16; exec \"$0\" --data-dir \"$1\"";
-    let mut command = processes::shell(script, env!("CARGO_BIN_EXE_hubcast"));
-    let mut node = RunningNode::start(command.arg(&dir.0));
+    let mut node = RunningNode::start(dir.node_after(SMALL_DISK));
     let mut acknowledged = 0;
     // Waiting for each reply gives every value its own record.
     while let Ok(()) = write!(node.stdin, "{}", broadcast(acknowledged * 1000))

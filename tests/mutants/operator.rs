@@ -146,3 +146,19 @@ pub const RESIZES: &[Patch] = &[
         wrong: "voters.max(used).min(voters)",
     },
 ];
+
+/// Bugs in the order in which the node's process stores records and logs notices.
+pub const NOTICES: &[Patch] = &[
+    Patch {
+        name: "notices: one is logged before its records are stored",
+        file: "src/hubcast/bin/main.rs",
+        right: "self.notices.push(notice.to_string());",
+        wrong: "self.log.push(&notice.to_string());",
+    },
+    Patch {
+        name: "notices: one waits for the next message",
+        file: "src/hubcast/bin/main.rs",
+        right: " && self.notices.is_empty();",
+        wrong: ";",
+    },
+];

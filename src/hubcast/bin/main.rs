@@ -177,6 +177,7 @@ fn run(config: Config) -> io::Result<()> {
         node: build_node(config),
         stdout: Output::stdout()?,
         output: Vec::new(),
+        notices: Vec::new(),
         log: LogOutput::stderr()?,
     };
 
@@ -196,6 +197,9 @@ struct Process {
     stdout: Output,
     /// Messages not yet written to stdout.
     output: Vec<u8>,
+    /// Notices and cluster errors not yet logged. An operator acts on these lines, so they wait for
+    /// the records, as messages do.
+    notices: Vec<String>,
     data_dir: Option<PathBuf>,
     /// Opened after `init`, because the file is named after the node.
     journal: Option<Journal>,
@@ -290,7 +294,7 @@ impl Process {
         Ok(())
     }
 
-    /// Drains the node's messages and events, writing early at [`FLUSH_AT`] bytes.
+    /// Drains the node's messages, events and notices, writing early at [`FLUSH_AT`] bytes.
     fn take_output(&mut self) -> io::Result<()> {
         while self.node.poll_transmit(&mut self.output) {
             if self.output.len() >= FLUSH_AT {
@@ -302,34 +306,39 @@ impl Process {
             self.log.push(&event.to_string());
         }
         while let Some(notice) = self.node.poll_notice() {
-            self.log.push(&notice.to_string());
+            self.notices.push(notice.to_string());
         }
         self.back_up_journal()
     }
 
-    /// Lets the node copy its journal before records are stored, and logs any cluster error.
+    /// Lets the node copy its journal before records are stored, and takes any cluster error.
     fn back_up_journal(&mut self) -> io::Result<()> {
         if let Some(journal) = &mut self.journal {
             self.node.back_up_journal(journal)?;
         }
         if let Some(error) = self.node.poll_cluster_error() {
-            self.log.push(&error.to_string());
+            self.notices.push(error.to_string());
         }
         Ok(())
     }
 
-    /// Stores the records that the output depends on, then writes it to stdout.
+    /// Stores the records that the messages and notices depend on, then releases both.
     ///
-    /// With no output, records are deferred so that many turns share a sync. If the node is killed
+    /// With neither, records are deferred so that many turns share a sync. If the node is killed
     /// first, it is as if their messages had never arrived.
     fn write_output(&mut self) -> io::Result<()> {
         // Whether this turn added records does not matter, as earlier ones may be waiting too.
         let _ = self.node.poll_persist(&mut self.records);
-        if self.output.is_empty() && self.records.len() < FLUSH_AT {
+        let is_silent = self.output.is_empty() && self.notices.is_empty();
+        if is_silent && self.records.len() < FLUSH_AT {
             return Ok(());
         }
 
         self.store_records()?;
+        for notice in self.notices.drain(..) {
+            self.log.push(&notice);
+        }
+
         self.stdout.write_all(&self.output)?;
         self.output.clear();
         // Release the memory used by a huge reply.

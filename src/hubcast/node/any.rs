@@ -54,7 +54,9 @@ use crate::workload::unique_ids::UniqueIds;
 ///   lines. An early turn is harmless. `None` means that no turn is due before a line arrives.
 /// - The driver takes events with [`poll_event`](AnyNode::poll_event),
 ///   [`poll_notice`](AnyNode::poll_notice) and [`poll_cluster_error`](AnyNode::poll_cluster_error)
-///   at any time. The node keeps at most 10 000 events, 100 notices, and the latest error.
+///   at any time. The node keeps at most 10 000 events, 100 notices, and the latest error. An
+///   operator acts on notices and errors, so the driver stores the records before it logs one, as
+///   it does before it sends output.
 pub trait AnyNode: std::fmt::Debug {
     /// Handles one line, without its newline.
     ///
