@@ -12,8 +12,8 @@ pub const LARGE: &[Patch] = &[
     Patch {
         name: "slow links: a neighbour that can send never stalls",
         file: "src/hubcast/link/receive.rs",
-        right: "self.track_receiver(segment);",
-        wrong: "self.track_receiver(segment);
+        right: "self.track_announcement_reply(segment);",
+        wrong: "self.track_announcement_reply(segment);
             if self.busy_until(now) > now { self.allow_ack_delay(now) }",
     },
     Patch {

@@ -71,9 +71,9 @@
 //! The higher the load, the more messages share a sync, so a slow disk costs latency rather than
 //! throughput.
 //!
-//! If a turn produces no output, its records are deferred until one does. Should the node be killed
-//! first, it is as if that turn's messages had never arrived. A hub collecting a batch thus syncs
-//! once for the whole batch.
+//! If a turn produces no output, and no notice for the operator, its records are deferred until one
+//! does. Should the node be killed first, it is as if that turn's messages had never arrived. A hub
+//! collecting a batch thus syncs once for the whole batch.
 //!
 //! **Why the epoch is stored.** If the neighbours mistook a restarted node's streams for the old
 //! ones, their acks would cover items that never arrived. So its [epoch](crate::node) must rise. A

@@ -1,7 +1,7 @@
 //! How long an [announced](Link::announce) segment may be on its way.
 //!
-//! Nothing else gets through in that direction, so probes go unanswered, and the link
-//! [stalls](Link::is_stalled) at both ends. Messages in the other direction do not change that:
+//! Nothing else gets through in that direction, so probes go unanswered, and the link may
+//! [stall](Link::is_stalled) at either end. Messages in the other direction do not change that:
 //! they prove only that the neighbour can send. But both ends know when the segment should have
 //! arrived, and until then they keep large items off other routes.
 
@@ -38,7 +38,7 @@ impl<I: Item> Link<I> {
 
     /// Records whether `segment` replies to this node's announcement. Until one does, the neighbour
     /// may have been unreachable all along.
-    pub(super) fn track_receiver(&mut self, segment: &Segment<I>) {
+    pub(super) fn track_announcement_reply(&mut self, segment: &Segment<I>) {
         let Some(flight) = self.outgoing.flights.front_mut() else {
             return;
         };

@@ -94,7 +94,7 @@ impl<I: Item> Link<I> {
         if is_current && !effects.restarted {
             effects.trip = self.sample_round_trip(now, segment);
             has_new_ack = self.handle_ack(segment, effects.trip);
-            self.track_receiver(segment);
+            self.track_announcement_reply(segment);
         }
         if addressee != Addressee::Other {
             // A neighbour that does not know this node's epoch has received nothing, so even the

@@ -44,8 +44,9 @@ use crate::workload::unique_ids::UniqueIds;
 /// - Before the driver sends any output, it takes the new records with
 ///   [`poll_persist`](AnyNode::poll_persist) and *stores* them: it writes and syncs them. The
 ///   output depends on these records. If the driver cannot store them, it must not send the output
-///   that it has taken since it last stored records, and must stop the node. After a turn without
-///   output, the records may wait for the next output. Before it stores records, the driver calls
+///   that it has taken since it last stored records, and must stop the node. Notices and cluster
+///   errors count as output, because an operator acts on them. After a turn without output, the
+///   records may wait for the next output. Before it stores records, the driver calls
 ///   [`back_up_journal`](AnyNode::back_up_journal).
 /// - If the node [has a stale journal](AnyNode::has_stale_journal) after a turn, the driver stores
 ///   the turn's records and calls [`set_journal_aside`](AnyNode::set_journal_aside), and then ends
@@ -54,9 +55,7 @@ use crate::workload::unique_ids::UniqueIds;
 ///   lines. An early turn is harmless. `None` means that no turn is due before a line arrives.
 /// - The driver takes events with [`poll_event`](AnyNode::poll_event),
 ///   [`poll_notice`](AnyNode::poll_notice) and [`poll_cluster_error`](AnyNode::poll_cluster_error)
-///   at any time. The node keeps at most 10 000 events, 100 notices, and the latest error. An
-///   operator acts on notices and errors, so the driver stores the records before it logs one, as
-///   it does before it sends output.
+///   at any time. The node keeps at most 10 000 events, 100 notices, and the latest error.
 pub trait AnyNode: std::fmt::Debug {
     /// Handles one line, without its newline.
     ///

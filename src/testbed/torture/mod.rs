@@ -55,8 +55,9 @@
 //! **Changing links:** in some runs, a fault lasts for most of an hour, and the working links
 //! change every few minutes. Connected nodes must converge within a minute of each change.
 //!
-//! **Slow links:** in some runs, one value takes seconds to cross each link. No node may be sent it
-//! more than twice. Or its first link is cut meanwhile, and small values must soon get round that.
+//! **Slow links:** in some runs, one value takes seconds to cross each link. If nothing fails, no
+//! node may be sent it more than twice. If its first link is cut during the transfer, small values
+//! must soon take another route.
 //!
 //! **Limits:** about half of the runs shrink a random subset of the node's
 //! [limits](hubcast::limits), so that short runs reach them. The time limits grow accordingly.

@@ -2,13 +2,13 @@
 //!
 //! A link that [stalls](crate::link::Link::is_stalled) on an announced segment is either down or
 //! still carrying it. The node looks for another route at once, so that small items are not held
-//! up. But if the link is healthy, its sender would send the large item a second time. And all the
-//! children of a hub stall together: they would pass their copies to each other, and each of those
-//! links would stall in its turn.
+//! up. But if the link is merely slow, the sender would send the large item again by that route.
+//! And all the children of a hub stall together: they would pass their copies to each other, and
+//! each of those links would stall in its turn.
 //!
-//! So the node's other backup links [defer](crate::link#loss-and-retransmission) large items, in
-//! both directions, until the announced time is over. If the stalled link recovers first, they
-//! close without having sent them.
+//! So while a link [seems slow](is_slow), the node's other backup links
+//! [defer](crate::link#loss-and-retransmission) large items, in both directions, until the
+//! announced time is over. If the stalled link recovers first, they close without having sent them.
 //!
 //! Two more kinds of node are asked to defer:
 //!
@@ -76,11 +76,11 @@ impl Deferrals {
     }
 }
 
-/// Whether there is evidence that a transfer on this link takes long. On a fast network, the
-/// announced time is far too generous to wait for.
+/// Whether a transfer on this link is likely to take long. On a fast network, the announced time is
+/// far too generous to wait for.
 ///
 /// An idle node sends no probes, so its link never stalls. But a neighbour whose last segment asked
-/// for a deferral has had a slow link itself, and may now be passing the same item on.
+/// for a deferral has been waiting for a large item, and may now be passing it on.
 fn is_slow(neighbour: &Neighbour<impl Item>) -> bool {
     neighbour.link.is_stalled() || !neighbour.contact.reach.deferral.is_zero()
 }

@@ -222,7 +222,8 @@ fn slow_links_carry_a_large_value_about_once_under_load() {
 }
 
 /// n1 stalls while it gets the value, so its leaves open bridges. They are too idle to stall in
-/// their turn, and learn that n1 has recovered only after they have got the value from it.
+/// their turn, and learn that n1 has recovered only after they have got the value from it. If
+/// their deferrals had ended by then, they would all send it to n2.
 #[test]
 fn idle_leaves_do_not_send_a_large_value_across_their_bridges() {
     const BYTES: usize = LARGE / 2;
