@@ -160,7 +160,7 @@ impl Star {
         }
 
         let reply = match kind {
-            // A repeated `init` must not reset the links.
+            // A repeated `init` must not add the links again.
             "init" if !self.id.is_empty() => "init_ok",
             "init" => {
                 let nodes = body.texts("node_ids")?;
