@@ -45,10 +45,13 @@ pub fn pack(text: &str) -> String {
 fn replace_numbers(text: &str) -> String {
     let mut last_numbers = vec![0; TABLE_SIZE];
     let (mut out, mut rest) = (String::new(), text);
-    while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
-        let (before, number) = rest.split_at(start);
-        let end = number.find(|c: char| !c.is_ascii_digit());
-        let (digits, after) = number.split_at(end.unwrap_or(number.len()));
+    loop {
+        let (before, number) = split_run(rest, false);
+        let (digits, after) = split_run(number, true);
+        if digits.is_empty() {
+            return out + rest;
+        }
+
         out += before;
         let is_plain = digits.len() <= MAX_DIGITS && (digits == "0" || !digits.starts_with('0'));
         match digits.parse::<i64>() {
@@ -63,7 +66,17 @@ fn replace_numbers(text: &str) -> String {
         }
         rest = after;
     }
-    out + rest
+}
+
+/// Splits `text` after its leading digits, or after whatever precedes its first digit. Like the other
+/// loops here, this one avoids iterators, which are several times slower in an unoptimised build.
+fn split_run(text: &str, of_digits: bool) -> (&str, &str) {
+    let bytes = text.as_bytes();
+    let mut end = 0;
+    while end < bytes.len() && bytes[end].is_ascii_digit() == of_digits {
+        end += 1;
+    }
+    text.split_at(end)
 }
 
 /// Replaces repeated text with back-references. For example, `n3 event=suspect, n4 event=suspect`
@@ -78,18 +91,19 @@ fn replace_repetitions(text: &str) -> String {
     let mut last_seen = vec![0; TABLE_SIZE];
     // The text before this position has been packed.
     let mut packed_until = 0;
-    for (at, sequence) in bytes.windows(MIN_MATCH).enumerate() {
-        let slot = hash(sequence);
+    let mut at = 1;
+    while at + MIN_MATCH <= bytes.len() {
+        let slot = hash(&bytes[at..at + MIN_MATCH]);
         let candidate = last_seen[slot];
         last_seen[slot] = at;
-        if at < packed_until {
-            continue;
-        }
 
         let length = common_ascii_length(&bytes[at..], &bytes[candidate..]);
-        if candidate < at && length >= MIN_MATCH {
+        if length >= MIN_MATCH {
             push_step(&mut packed, &text[packed_until..at], at - candidate, length);
-            packed_until = at + length;
+            at += length;
+            packed_until = at;
+        } else {
+            at += 1;
         }
     }
 
@@ -100,10 +114,12 @@ fn replace_repetitions(text: &str) -> String {
 
 /// How many leading bytes are the same. Only ASCII counts, so that a match splits no character.
 fn common_ascii_length(one: &[u8], other: &[u8]) -> usize {
-    one.iter()
-        .zip(other)
-        .take_while(|(one, other)| one == other && one.is_ascii())
-        .count()
+    let max = one.len().min(other.len());
+    let mut length = 0;
+    while length < max && one[length] == other[length] && one[length].is_ascii() {
+        length += 1;
+    }
+    length
 }
 
 fn push_step(packed: &mut String, literal: &str, distance: usize, length: usize) {

@@ -62,7 +62,12 @@ fn split(time: Duration) -> [u64; 6] {
     let seconds = time.as_secs().min(MAX_SECONDS);
     let (mut days, second) = (seconds / 86_400, seconds % 86_400);
 
+    // Every line of Jepsen's log needs a date, so skip whole years first. Only February varies.
     let (mut year, mut month) = (1970, 1);
+    while days >= 366 {
+        days -= 365 - 28 + days_in_month(year, 2);
+        year += 1;
+    }
     while days >= days_in_month(year, month) {
         days -= days_in_month(year, month);
         (year, month) = (year + month / 12, month % 12 + 1);

@@ -4,7 +4,6 @@
 //! request waits in the testbed is not held, and neither is a trip to another node and back, as when
 //! a value goes to a root first and then down a tree.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Arrival, Spread};
@@ -69,24 +68,24 @@ impl Spread<'_> {
     /// When the value came back to `node`, if until then the node had passed it to just one other
     /// node, and not to `dest`.
     fn find_return(&self, node: usize, dest: Party) -> Option<Arrival> {
-        let own = || {
-            let carriers = self.messages(&self.carriers);
-            carriers.filter(|each| each.src == Party::Node(node))
-        };
-        let left = own().next()?.sent;
+        let mut own = self
+            .messages(&self.carriers)
+            .filter(|each| each.src == Party::Node(node));
+        let first = own.next().filter(|first| first.dest != dest)?;
+        let to_another = own.find(|each| each.dest != first.dest)?.sent;
 
         // An ack that repeats the value does not hand it back.
-        let returns = self.carriers.iter().filter_map(|&index| {
+        let earlier = self
+            .carriers
+            .iter()
+            .take_while(|&&index| self.run.messages[index].sent < to_another);
+        let returns = earlier.filter_map(|&index| {
             let carrier = &self.run.messages[index];
             let (receiver, at) = carrier.delivery()?;
-            let is_return = receiver == node && carrier.sent > left && !carrier.is_reply();
+            let is_return = receiver == node && carrier.sent > first.sent && !carrier.is_reply();
             let message = Some(index);
             is_return.then_some(Arrival { at, message })
         });
-        let returned = returns.min()?;
-
-        let earlier = own().take_while(|each| each.sent < returned.at);
-        let receivers = BTreeSet::from_iter(earlier.map(|each| each.dest));
-        (receivers.len() == 1 && !receivers.contains(&dest)).then_some(returned)
+        returns.min().filter(|returned| returned.at < to_another)
     }
 }
