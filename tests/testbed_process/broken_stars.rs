@@ -66,6 +66,30 @@ fn partition_fails_a_star_that_never_retransmits() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
+fn partition_fails_a_star_without_deadlines() {
+    assert_partition_fails("no-deadlines", (".min()", ".min().filter(|_| false)"));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_challenge_lost_to_the_last_partition_offers_the_official_run() {
+    let dir = compile_edit("official", (TIMER, NO_TIMER), STEPPER);
+    let stdout = run_command(
+        1,
+        testbed_beside(&dir, "challenges 3c --virtual --bin star"),
+    )
+    .stdout;
+    stdout
+        .unwrapped()
+        .assert_contains("stricter than Fly.io's run");
+
+    let (_, command) = stdout.split_once(" test -w ").unwrap();
+    let command = format!("test -w {}", command.lines().next().unwrap());
+    run_command(0, testbed_beside(&dir, &command));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_that_retransmits_once() {
     let sent = "link.sent = link.acked + count;
             link.has_backlog = count < link.unacked.len();";

@@ -121,8 +121,6 @@ fn partition_shows_recovery_per_fault_kind_and_the_median() {
         .skip_while(|line| !line.starts_with("partition  "))
         .skip(1)
         .take_while(|line| !line.starts_with("reached: "))
-        // Who was cut off may go on a line of its own.
-        .filter(|line| !line.starts_with(' '))
         .collect();
     let [earlier @ .., last, median] = &rows[..] else {
         panic!("expected a table of partitions:\n{stdout}");
@@ -218,7 +216,7 @@ fn recovery_is_not_measured_if_replies_cannot_reveal_it() {
     let args =
         "workload echo --virtual --node-count 3 --rate 5 --nemesis partition --nemesis-interval 2";
     let stdout = run(0, "unjudged", args).stdout;
-    stdout.assert_contains("  not measured  ");
+    stdout.assert_contains("  from      to  cut off\n");
 }
 
 #[test]

@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use super::series::{efficient, measure};
+use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
 use crate::recording::cleanup;
 use crate::run::options::{Job, Options};
@@ -40,8 +41,8 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
 
     let star = run(with_star(efficient("")))?;
     let partitions = with_faults(FaultType::Partition, "majority");
-    let star_partitioned = run(with_star(partitions.clone()))?;
-    let hubcast_partitioned = run(partitions)?;
+    let star_partitioned = ExplainedRun::new(run(with_star(partitions.clone()))?, dir);
+    let hubcast_partitioned = ExplainedRun::new(run(partitions)?, dir);
     let kills = with_faults(FaultType::Kill, "one");
     let star_killed = run(with_star(kills.clone()))?;
     let hubcast_killed = run(kills)?;

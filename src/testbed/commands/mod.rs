@@ -28,7 +28,7 @@ pub mod scale;
 pub mod series;
 pub mod serve;
 mod stderr;
-mod stories;
+pub mod stories;
 pub mod story_ending;
 pub mod torture;
 pub mod trace;

@@ -3,19 +3,23 @@
 //! | module | content |
 //! |---|---|
 //! | [`causes`] | what happened to an item and why, from any node's recording |
+//! | [`last_partition`] | whether a challenge fails only because it is stricter than Fly.io's |
 //! | [`limits`] | where the time or the messages went, if a limit is missed |
 //! | [`logs`] | what the nodes' logs add to that |
+//! | [`recovery`] | how fast values spread during each fault, and after it |
 //! | [`transcript`] | a story run on hubcast's nodes, described event by event |
 
 pub mod causes;
+mod last_partition;
 mod limits;
 mod logs;
+mod recovery;
 pub mod transcript;
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use hubcast::time::Instant;
 
@@ -25,7 +29,7 @@ use crate::run::result::{Check, Finding, Metric, Outcome, RunResult, Validity, c
 use crate::support::{args::caller, screen};
 use crate::workloads::{FindingKind, Role, Rule, entry};
 use causes::retransmissions::count_caused_by_stalls;
-use causes::{Cause, MessageBreakdown, Values};
+use causes::{Carriers, Cause, MessageBreakdown, Values};
 use logs::Log;
 
 /// The largest recording to analyse for causes, in bytes. At this size, the analysis takes a few
@@ -51,6 +55,10 @@ pub struct ExplainedRun {
     /// What the messages between nodes were for. Only set if they are over their limit, or if
     /// values can be recognised in them and the node is a user's or misses a limit.
     pub breakdown: Option<MessageBreakdown>,
+    /// The messages that carry each value, if an analysis has found them. The report reuses them.
+    pub carriers: Option<Arc<Carriers>>,
+    /// Whether this is a challenge that fails only through its [last partition](last_partition).
+    pub fails_by_last_partition: bool,
     /// The last message that a node got before an uncaught error, by the node's name.
     pub messages_before_crashes: BTreeMap<String, String>,
     /// The directory that holds `node-logs`.
@@ -99,6 +107,8 @@ impl From<RunResult> for ExplainedRun {
             late_value: None,
             trace_command: None,
             breakdown: None,
+            carriers: None,
+            fails_by_last_partition: false,
             messages_before_crashes: BTreeMap::new(),
             log_dir: None,
             log: OnceLock::new(),
@@ -131,11 +141,12 @@ impl ExplainedRun {
         this
     }
 
-    /// Runs up to four analyses on the recording in `dir`, and stores their results in `self`:
+    /// Runs up to five analyses on the recording in `dir`, and stores their results in `self`:
     ///
     /// - It counts the retransmissions that [stalls](crate::world::stalls) may have caused.
     /// - It finds out why things went wrong, such as which message was dropped.
     /// - It breaks down the messages between nodes by their purpose.
+    /// - It times the [`recovery`] from each fault.
     /// - It says why a limit was missed.
     ///
     /// Reading a recording can take seconds, so it is only read if an analysis is needed. If it
@@ -150,10 +161,12 @@ impl ExplainedRun {
             || !self.is_available();
 
         // A set's items are integers, which can be recognised in the messages of a user's program.
-        let can_break_down =
-            self.options.nodes.bin.is_some() && entry(self.options.workload).is_set;
+        let is_set = entry(self.options.workload).is_set;
         let has_missed_limit = !self.missed_checks().is_empty();
-        if !(needs_stall_count || needs_causes || has_missed_limit || can_break_down) {
+        let needs_breakdown = has_missed_limit || (is_set && self.options.nodes.bin.is_some());
+        let is_story = !self.options.load.steps.is_empty();
+        let needs_times = is_set && !is_story && !self.counts.faults.is_empty();
+        if !(needs_stall_count || needs_causes || needs_breakdown || needs_times) {
             return;
         }
 
@@ -165,7 +178,7 @@ impl ExplainedRun {
                 self.note_oversized_recording(files.size(), command);
             }
             if has_missed_limit && let Some(end) = files.keep_start(SAMPLE) {
-                self.analyse_values(&files.parse(), Some(end));
+                self.analyse_values(&Values::new(&files.parse()), Some(end));
             }
             return;
         }
@@ -178,25 +191,32 @@ impl ExplainedRun {
             self.find_causes(&run, command);
             self.find_messages_before_crashes(&run);
         }
-        if has_missed_limit || can_break_down {
-            self.analyse_values(&run, None);
+        if needs_breakdown || needs_times {
+            let values = Values::new(&run);
+            if needs_breakdown {
+                self.analyse_values(&values, None);
+            }
+            if needs_times {
+                recovery::time_faults(&mut self.result, &values);
+            }
+            self.carriers = Some(values.carriers.clone());
         }
+        self.fails_by_last_partition = self.fails() && self.is_lost_to_last_partition(&run);
     }
 
-    /// Breaks down the messages, and explains any missed limit. `sample_end` is where `run` ends,
-    /// if it is only the start of the recording.
-    fn analyse_values(&mut self, run: &Recorded<'_>, sample_end: Option<Instant>) {
-        let values = Values::new(run);
+    /// Breaks down the messages, and explains any missed limit. `sample_end` is where the `values`
+    /// end, if they are only the start of the recording.
+    fn analyse_values(&mut self, values: &Values<'_>, sample_end: Option<Instant>) {
         let per_op = self.messages_per_op.unwrap_or_default();
         let round_trip = self.options.network.latency * 2;
-        let breakdown = MessageBreakdown::new(&values, per_op, round_trip);
+        let breakdown = MessageBreakdown::new(values, per_op, round_trip);
 
         let is_over = self
             .missed_checks()
             .iter()
             .any(|it| it.metric == Metric::Messages);
         self.breakdown = (is_over || breakdown.is_exact()).then_some(breakdown);
-        self.explain_limits(&values);
+        self.explain_limits(values);
 
         if let Some(end) = sample_end
             && let Some(first) = self.missed_limits.first_mut()
@@ -210,8 +230,8 @@ impl ExplainedRun {
     fn note_oversized_recording(&mut self, size: u64, command: &str) {
         self.causes = Vec::from_iter(causes::unanalysed_flood(&self.counts, command));
         self.result.verdict.notes.push(format!(
-            "the recording has {} MB, and only up to {} MB are searched for causes; {command} \
-             reads all of it",
+            "the recording has {} MB, and only up to {} MB are searched for causes and \
+             recoveries; {command} reads all of it",
             size / 1_000_000,
             MAX_EXPLAINED / 1_000_000,
         ));

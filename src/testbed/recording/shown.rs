@@ -163,6 +163,20 @@ impl Shown {
         position.is_some_and(|position| position < self.length)
     }
 
+    /// Those of the sorted `values` that the read lacks, by their positions.
+    pub fn find_missing(&self, values: &[i64]) -> Vec<usize> {
+        let series = self.series.borrow();
+        let mut missing = Vec::new();
+        let mut next = 0;
+        for &position in series.positions.values().filter(|it| **it < self.length) {
+            let (first, last) = series.ranges[position];
+            missing.extend(next..values.partition_point(|value| *value < first));
+            next = values.partition_point(|value| *value <= last);
+        }
+        missing.extend(next..values.len());
+        missing
+    }
+
     /// The values in ascending order, including duplicates.
     pub fn values(&self) -> Vec<i64> {
         let ranges = &self.series.borrow().ranges[..self.length];

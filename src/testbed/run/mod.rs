@@ -1,7 +1,7 @@
 //! Runs nodes against clients, a network and faults, and records what happens.
 //!
 //! The *engine* is the event loop that drives a run. Besides the workload's clients it has one of
-//! its own, the *observer*, whose reads show which values the nodes hold.
+//! its own, the *observer*, which reads from hubcast's nodes, and in `play` from any node.
 //!
 //! Maelstrom's *quirks* are side effects of how it is implemented, such as ignoring a node after a
 //! late reply. A run may [imitate](Options::has_quirks) them, to predict Maelstrom's verdict. The
@@ -12,7 +12,8 @@
 //! |---|---|
 //! | [`options`] | command-line options |
 //! | [`engine`] | the event loop |
-//! | [`observer`], [`spread`] | measure how fast the nodes converge after and during a fault |
+//! | [`observer`] | times hubcast's recovery from a fault, where the recording cannot |
+//! | [`spread`] | what counts as a value's spread during a fault |
 //! | [`result`] | counts, limits and the verdict |
 //! | [`evidence`] | checks that a valid run proves something |
 

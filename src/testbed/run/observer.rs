@@ -1,12 +1,11 @@
-//! Polls the nodes [during](crate::run::spread) and after a fault to learn which values they have.
+//! Polls hubcast's nodes after a fault, where the recording cannot show when they have recovered.
 //!
-//! The testbed sees only lines, and a node need not store the values it receives. So once a fault
-//! ends, the observer reads from each node until it returns every value accepted before then. (The
-//! [load](crate::workloads::Load) knows these values and checks the replies.)
+//! No message shows what a restarted node has found in its journal, or when a `kafka` message can
+//! be polled. So the observer reads from each node until it returns everything that was accepted
+//! before the fault ended. (The [load](crate::workloads::Load) checks the replies.)
 //!
-//! These reads are not workload operations: they are not counted, recorded or checked. They cause
-//! no traffic between hubcast's nodes. The observer is disabled in stories and when the nodes use
-//! `seq-kv`, where an extra read would refresh a stale view.
+//! These reads are not counted or recorded, and they cause no traffic between hubcast's nodes. No
+//! other program gets them: a read can stand in for a missing timer, or keep an idle one from firing.
 
 use std::time::Duration;
 
@@ -66,15 +65,11 @@ impl Observer {
         self.nodes.iter().any(|state| *state != ReadState::Complete)
     }
 
-    /// Returns the `wanted` nodes that are due for a read, each with a `msg_id` from `next_id`.
-    pub fn next_reads(
-        &mut self,
-        wanted: impl Fn(usize) -> bool,
-        mut next_id: impl FnMut(usize) -> i64,
-    ) -> Vec<(usize, i64)> {
+    /// Returns the nodes that are due for a read, each with a `msg_id` from `next_id`.
+    pub fn next_reads(&mut self, mut next_id: impl FnMut(usize) -> i64) -> Vec<(usize, i64)> {
         let mut reads = Vec::new();
         for (node, state) in self.nodes.iter_mut().enumerate() {
-            if *state == ReadState::Due && wanted(node) {
+            if *state == ReadState::Due {
                 let msg_id = next_id(node);
                 *state = ReadState::Waiting(msg_id);
                 reads.push((node, msg_id));
@@ -114,16 +109,16 @@ mod tests {
         let mut observer = Observer::new(2);
         assert!(!observer.is_active());
         observer.begin(2);
-        assert_eq!(observer.next_reads(|_| true, |_| 1), [(0, 1), (1, 1)]);
+        assert_eq!(observer.next_reads(|_| 1), [(0, 1), (1, 1)]);
         assert_eq!(
-            observer.next_reads(|_| true, |_| 2),
+            observer.next_reads(|_| 2),
             [],
             "no read should be due while both are in flight"
         );
         assert!(!observer.handle_reply(0, 1, Some(false)));
         assert!(!observer.handle_reply(1, 1, Some(true)));
         assert_eq!(
-            observer.next_reads(|_| true, |_| 3),
+            observer.next_reads(|_| 3),
             [(0, 3)],
             "only n0 should be read again"
         );
@@ -135,27 +130,16 @@ mod tests {
     fn replies_to_reads_sent_during_the_fault_are_ignored() {
         let mut observer = Observer::new(1);
         observer.begin(0);
-        assert_eq!(observer.next_reads(|_| true, |_| 1), [(0, 1)]);
+        assert_eq!(observer.next_reads(|_| 1), [(0, 1)]);
         observer.begin(0);
         assert!(!observer.handle_reply(0, 1, Some(true)));
-        assert_eq!(observer.next_reads(|_| true, |_| 2), [(0, 2)]);
+        assert_eq!(observer.next_reads(|_| 2), [(0, 2)]);
         assert!(
             !observer.handle_reply(0, 2, None),
             "an error should not complete the recovery"
         );
-        assert_eq!(observer.next_reads(|_| true, |_| 3), [(0, 3)]);
+        assert_eq!(observer.next_reads(|_| 3), [(0, 3)]);
         assert!(observer.handle_reply(0, 3, Some(true)));
-    }
-
-    #[test]
-    fn polls_only_the_wanted_nodes() {
-        let mut observer = Observer::new(3);
-        observer.begin(1);
-        assert_eq!(
-            observer.next_reads(|node| node != 1, |_| 1),
-            [(0, 1), (2, 1)]
-        );
-        assert_eq!(observer.next_reads(|node| node == 1, |_| 1), [(1, 1)]);
     }
 
     #[test]

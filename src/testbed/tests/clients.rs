@@ -229,7 +229,7 @@ fn a_reply_to_any_request_of_a_closed_client_silences_the_node() {
 }
 
 #[test]
-fn each_of_the_observers_clients_counts_from_1() {
+fn each_client_counts_from_1() {
     let options = run_options(
         "test -w broadcast --bin node --node-count 3 --time-limit 4 --rate 10 \
          --nemesis partition --nemesis-interval 1",
@@ -245,7 +245,7 @@ fn each_of_the_observers_clients_counts_from_1() {
         let recording = Recording::create(dir).unwrap();
         let (result, _) =
             crate::run::run(&options, &mut host, recording, ProgressLine::Hidden).unwrap();
-        assert!(!result.counts.faults.is_empty(), "only faults are observed");
+        assert!(!result.counts.faults.is_empty());
     });
 }
 

@@ -8,6 +8,7 @@ mod lines;
 pub mod misbehaving;
 mod random_node;
 mod ranking;
+mod recorded_requests;
 pub mod scenarios;
 mod sentences;
 mod transcripts;

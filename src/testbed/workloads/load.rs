@@ -172,16 +172,8 @@ pub trait Load: Debug {
         None
     }
 
-    // Methods for tracking individual values. If a load keeps these defaults, propagation during
-    // faults is not measured.
-
     /// Returns an operation that adds `value`, to be sent instead of a client's next one.
     fn add_value(&mut self, _value: i64) -> Option<Operation> {
-        None
-    }
-
-    /// The value that a successful operation added.
-    fn added_value(&self, _operation: &Operation) -> Option<i64> {
         None
     }
 

@@ -28,7 +28,8 @@ pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sente
 
     let mut recording = Recording::create(dir.path()).map_err(|failure| failure.text)?;
     recording.has_values = true;
-    let options = story_options(story, program, dir.path())?;
+    let mut options = story_options(story, program, dir.path())?;
+    options.load.is_in_playground = true;
     run_virtual(&options, recording, None, ProgressLine::Hidden).map_err(|failure| failure.text)?;
 
     let files = Files::read(dir.path())?;

@@ -42,9 +42,10 @@ mod lane_mark;
 mod operation;
 pub mod replay;
 mod set;
+pub use fields::Carriers;
 pub use set::breakdown::MessageBreakdown;
 pub use set::journey::TypicalJourney;
-pub use set::{Values, flights, retransmissions, wire};
+pub use set::{Values, flights, holdings, retransmissions, wire};
 #[cfg(test)]
 pub mod tests;
 mod text;
@@ -55,6 +56,7 @@ mod witness;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::recording::reader::Recorded;
 use crate::run::result::Counts;
@@ -180,12 +182,20 @@ pub trait Explainer {
 ///
 /// If no client sent an item.
 pub fn explanations<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Explainer + 'a>, String> {
+    explanations_with(run, None)
+}
+
+/// Like [`explanations`], but skips the search if a set's `carriers` are already known.
+pub fn explanations_with<'a>(
+    run: &'a Recorded<'a>,
+    carriers: Option<Arc<Carriers>>,
+) -> Result<Box<dyn Explainer + 'a>, String> {
     let Some(workload) = run.workload() else {
         return Err("the recording has no request that changes something".into());
     };
     Ok(match Witnesses::new(run, workload) {
         Some(witnesses) => Box::new(witnesses),
-        None => Box::new(set::Values::new(run)),
+        None => Box::new(Values::with_carriers(run, carriers)),
     })
 }
 

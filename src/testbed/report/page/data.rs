@@ -112,6 +112,7 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         // The table of faults. The victims are the nodes that a fault hit, and `interruptions` is a
         // footnote for recoveries that another fault interrupted.
         ("fault_times", list(fault_times)),
+        ("has_recoveries", result.has_recoveries().to_string()),
         ("fault_victims", strings(&result.fault_victims())),
         ("victims_heading", string(result.victims_heading())),
         ("interruptions", or_null(interruptions)),

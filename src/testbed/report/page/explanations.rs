@@ -49,7 +49,7 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
 
     let mut run = files.parse();
     run.consistency = result.options.consistency();
-    let Ok(explainer) = causes::explanations(&run) else {
+    let Ok(explainer) = causes::explanations_with(&run, result.carriers.clone()) else {
         return Vec::new();
     };
 

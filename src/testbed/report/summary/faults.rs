@@ -2,7 +2,7 @@
 
 use super::Layout;
 use crate::explain::ExplainedRun;
-use crate::run::result::Fault;
+use crate::run::result::{Fault, Recovery};
 use crate::run::spread;
 use crate::support::words::{list, plural};
 use crate::workloads::quantile;
@@ -36,7 +36,13 @@ impl ExplainedRun {
     /// majorities-ring   1.0 s   2.0 s        300 ms  each node from 12 peers
     /// ```
     pub(super) fn faults_table(&self, layout: Layout) -> String {
-        let mut rows = self.fault_rows();
+        // `accepted` counts the values whose spread was measured during a fault. Values sent near
+        // the fault's start or end are excluded, so a short fault has none.
+        let is_spread_measured = self.counts.faults.iter().any(|fault| fault.accepted > 0);
+        let has_spread = layout.is_verbose && is_spread_measured;
+        let has_recoveries = self.has_recoveries();
+
+        let mut rows = self.fault_rows(has_spread);
         if layout.is_verbose
             && let Some(median) = self.median_recovery()
         {
@@ -47,19 +53,15 @@ impl ExplainedRun {
             });
         }
 
-        // `accepted` counts the values whose spread was measured during a fault. Values sent near
-        // the fault's start or end are excluded, so a short fault has none.
-        let is_spread_measured = self.counts.faults.iter().any(|fault| fault.accepted > 0);
-        let has_spread = layout.is_verbose && is_spread_measured;
         let name_lengths = rows.iter().map(|row| row.name.len());
         let name_width = name_lengths.fold(MEDIAN.len(), usize::max);
 
         let mut text = String::new();
         for row in rows {
-            let mut line = format!(
-                "{:<name_width$} {:>7} {:>7} {:>13}",
-                row.name, row.from, row.to, row.recovery
-            );
+            let mut line = format!("{:<name_width$} {:>7} {:>7}", row.name, row.from, row.to);
+            if has_recoveries {
+                line += &format!(" {:>13}", row.recovery);
+            }
             if has_spread {
                 line += &format!(" {:>8} {:>12}", row.reached, row.took);
             }
@@ -83,8 +85,8 @@ impl ExplainedRun {
 
     /// The row of headings, followed by one row per fault. `reached` is how many values reached all
     /// connected nodes during the fault, `took` is how long they needed, and `victims` are the
-    /// nodes that the fault hit.
-    fn fault_rows(&self) -> Vec<Row> {
+    /// nodes that the fault hit, in fewer words if the row `has_spread`.
+    fn fault_rows(&self, has_spread: bool) -> Vec<Row> {
         // A fault has a type, such as `partition`, and a kind within that type, such as `majority`.
         // If the run has only one type, name it in the heading instead of in every row.
         let only_type = match self.options.faults.types[..] {
@@ -101,7 +103,13 @@ impl ExplainedRun {
             victims: self.victims_heading().into(),
         }];
 
-        for (fault, victims) in self.counts.faults.iter().zip(self.fault_victims()) {
+        let names = self.options.node_ids();
+        let describe = if has_spread {
+            name_victims
+        } else {
+            describe_victims
+        };
+        for fault in &self.counts.faults {
             let name = match only_type {
                 Some(_) => fault.kind.to_owned(),
                 None => format!("{} {}", fault.fault_type.name(), fault.kind),
@@ -114,10 +122,16 @@ impl ExplainedRun {
                 recovery,
                 reached: reached(fault),
                 took: took(fault),
-                victims,
+                victims: describe(fault, &names),
             });
         }
         rows
+    }
+
+    /// Whether the run shows anything about the recovery from any fault.
+    pub fn has_recoveries(&self) -> bool {
+        let mut faults = self.counts.faults.iter();
+        faults.any(|fault| fault.recovery != Recovery::Unknown)
     }
 
     /// The heading of the column with the [`fault_victims`](Self::fault_victims).
@@ -140,7 +154,7 @@ impl ExplainedRun {
     /// What "interrupted" means, if a recovery time reads so.
     pub fn describe_interruptions(&self) -> Option<&'static str> {
         let faults = &self.counts.faults;
-        let is_interrupted = |fault: &Fault| fault.was_interrupted && fault.recovery.is_none();
+        let is_interrupted = |fault: &Fault| fault.recovery == Recovery::Interrupted;
         let is_any_interrupted = faults.iter().any(is_interrupted);
         is_any_interrupted.then(|| self.explain_interruptions())
     }
@@ -168,23 +182,33 @@ fn append_last_cell(row: &str, cell: &str, layout: Layout) -> String {
 }
 
 /// Who a fault cut off, killed or paused. `names` has the name of every node.
-fn describe_victims(fault: &Fault, names: &[String]) -> String {
-    let name = |nodes: &[usize]| match nodes.len() {
+fn name_victims(fault: &Fault, names: &[String]) -> String {
+    let nodes = match &fault.shape {
+        None | Some(Shape::Links(0)) => &fault.nodes,
+        Some(Shape::Split(side) | Shape::OneWay(side)) => side,
+        Some(Shape::Ring(unheard)) => return format!("{unheard} per node"),
+        Some(Shape::Links(count)) => return plural(*count, "link"),
+    };
+
+    match nodes.len() {
         0 => "nobody".into(),
         1..=MAX_NAMED => list(nodes.iter().map(|&node| &names[node])),
         count if count == names.len() => format!("all {count} nodes"),
         count => plural(count, "node"),
-    };
+    }
+}
 
+/// Like [`name_victims`], but also says from whom they were cut off.
+fn describe_victims(fault: &Fault, names: &[String]) -> String {
+    let victims = name_victims(fault, names);
     match &fault.shape {
-        None => name(&fault.nodes),
+        None | Some(Shape::Links(0)) => victims,
         Some(Shape::Split(side)) if side.len() > MAX_NAMED => {
-            format!("{} from the other {}", name(side), names.len() - side.len())
+            format!("{victims} from the other {}", names.len() - side.len())
         }
-        Some(Shape::Split(side)) => format!("{} from the rest", name(side)),
-        Some(Shape::OneWay(side)) => format!("{} from the rest, one way", name(side)),
+        Some(Shape::Split(_)) => format!("{victims} from the rest"),
+        Some(Shape::OneWay(_)) => format!("{victims} from the rest, one way"),
         Some(Shape::Ring(unheard)) => format!("each node from {}", plural(*unheard, "peer")),
-        Some(Shape::Links(0)) => "nobody".into(),
         Some(Shape::Links(count)) => plural(*count, "one-way link"),
     }
 }

@@ -1,6 +1,6 @@
 //! Figures that both the terminal and the report show. Each is rounded here, and only here.
 
-use crate::run::result::{Fault, RunResult};
+use crate::run::result::{Fault, Recovery, RunResult};
 use crate::support::words::percent;
 
 /// The recovery time of a fault that another one overlapped.
@@ -35,10 +35,10 @@ impl Fault {
 
     pub fn format_recovery(&self) -> String {
         match self.recovery {
-            Some(time) => format!("{} ms", time.as_millis()),
-            None if self.was_interrupted => INTERRUPTED.into(),
-            None if self.is_unobservable => "not measured".into(),
-            None => "not seen".into(),
+            Recovery::Took(time) => format!("{} ms", time.as_millis()),
+            Recovery::Interrupted => INTERRUPTED.into(),
+            Recovery::NotSeen => "not seen".into(),
+            Recovery::Unknown => "-".into(),
         }
     }
 }

@@ -265,7 +265,7 @@ fn fault_members(fault: &Fault) -> [(&'static str, Json<'static>); 8] {
         ("kind", string(fault.kind)),
         ("start_s", float(fault.start.as_secs_f64())),
         ("end_s", or_null(end)),
-        ("recovery_ms", ms(fault.recovery)),
+        ("recovery_ms", ms(fault.recovery.time())),
         ("given", int(fault.accepted as u64)),
         ("reached", int(fault.spread_times.len() as u64)),
         ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),

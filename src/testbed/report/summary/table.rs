@@ -1,12 +1,10 @@
 //! The table of a run's metrics, with a second column if the star has had the same run.
 
-use std::time::Duration;
-
 use super::Layout;
 use super::figures::{self, INTERRUPTED};
 use crate::explain::ExplainedRun;
 use crate::run::options::Job;
-use crate::run::result::{Fault, Limits, limits};
+use crate::run::result::{Fault, Limits, Recovery, limits};
 use crate::support::terminal::Style;
 use crate::support::words::percent;
 use crate::workloads::quantile;
@@ -191,10 +189,12 @@ impl ExplainedRun {
             return Vec::new();
         };
 
-        // A recovery that was not timed took too long for that, so it counts as the slowest.
+        // An unfinished recovery counts as the slowest. An unknown one leaves the median unknown.
         let mut earlier = Vec::from_iter(earlier);
-        earlier.sort_by_key(|fault| fault.recovery.unwrap_or(Duration::MAX));
-        let faults = quantile(&earlier, 0.5).into_iter().chain([last]);
+        earlier.sort_by_key(|fault| fault.recovery);
+        let unknown = earlier.last().filter(|it| it.recovery == Recovery::Unknown);
+        let median = unknown.copied().or(quantile(&earlier, 0.5));
+        let faults = median.into_iter().chain([last]);
         faults.map(Fault::format_recovery).collect()
     }
 

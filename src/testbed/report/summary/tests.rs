@@ -10,7 +10,7 @@ use crate::nodes::stalls::Stall;
 use crate::recording::flood::{Flood, Pattern};
 use crate::run::options::{Job, Options};
 use crate::run::result::{
-    Counts, Fault, KindCounts, Outcome, Quantiles, RunResult, Timeout, Validity,
+    Counts, Fault, KindCounts, Outcome, Quantiles, Recovery, RunResult, Timeout, Validity,
 };
 use crate::test_text::Text;
 use crate::workloads::{AnomalyKind, FindingKind, Rule, StableItem, Verdict};
@@ -459,14 +459,16 @@ fn the_faults_table_says_who_was_cut_off() {
         fault_type: FaultType::Partition,
         kind,
         nodes: Vec::new(),
-        was_interrupted: kind == "one",
+        components: Vec::new(),
         shape: Some(shape),
         start: Instant::from_millis(1000),
         end: Some(Instant::from_millis(2000)),
-        recovery: (kind != "one").then_some(Duration::from_millis(300)),
+        recovery: match kind {
+            "one" => Recovery::Interrupted,
+            _ => Recovery::Took(Duration::from_millis(300)),
+        },
         accepted: 0,
         spread_times: Vec::new(),
-        is_unobservable: false,
     };
     let faults = [
         ("one", Shape::Split(vec![3])),
@@ -499,11 +501,10 @@ fn median_recovery_averages_the_middle_two() {
             shape: None,
             start: Instant::from_millis(0),
             end: None,
-            recovery: Some(Duration::from_millis(time)),
-            was_interrupted: false,
+            recovery: Recovery::Took(Duration::from_millis(time)),
+            components: Vec::new(),
             accepted: 0,
             spread_times: Vec::new(),
-            is_unobservable: false,
         };
         result.result.counts.faults = times.iter().map(fault).collect();
         result.median_recovery()

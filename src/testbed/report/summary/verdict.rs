@@ -160,7 +160,12 @@ impl ExplainedRun {
             return None;
         }
 
-        if self.lacks_evidence && self.is_available() {
+        if self.fails_by_last_partition {
+            let text = "Only the last partition cost data. It outlasts the requests, which is \
+                        stricter than Fly.io's run. For the official one:";
+            let command = self.options.official_command();
+            Some(Rank::Cause.of(format!("{}    {command}\n", layout.indented(text))))
+        } else if self.lacks_evidence && self.is_available() {
             let text = "Maelstrom would accept this run anyway, because its rules are less strict.";
             Some(Rank::Detail.of(layout.indented(text)))
         } else if self.verdict.may_pass_maelstrom && !self.options.is_strict() {

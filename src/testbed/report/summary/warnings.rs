@@ -50,6 +50,7 @@ impl ExplainedRun {
         if !fails {
             warnings.extend(self.warn_about_stricter_rules());
             warnings.extend(self.describe_endless_retransmissions());
+            warnings.extend(self.describe_missing_last_partition());
         }
         warnings.extend(self.describe_failed_requests());
         warnings.extend(self.describe_harmless_partitions());
@@ -135,6 +136,17 @@ impl ExplainedRun {
             names[src],
             names.get(dest)?
         ))
+    }
+
+    /// Warns that the real Maelstrom has no last partition, if the testbed would have ended with one.
+    fn describe_missing_last_partition(&self) -> Option<String> {
+        let options = &self.options;
+        let is_missing = options.maelstrom
+            && options.plan_last_partition().is_some()
+            && options.create_load().profile().has_final_phase;
+        let text = "retransmission was not proved: Maelstrom heals its last partition when the \
+                    requests end. Run without Maelstrom to test it";
+        is_missing.then(|| text.into())
     }
 
     /// Warns if partitions were requested, but none separated any nodes, or the last one proves

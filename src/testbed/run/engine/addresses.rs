@@ -55,8 +55,7 @@ pub enum Purpose {
 }
 
 impl Purpose {
-    /// The client that waits for the replies. `None` for the testbed's own requests, which are
-    /// neither counted nor recorded.
+    /// The client that waits for the replies. `None` for the testbed's own requests.
     pub fn client(self) -> Option<usize> {
         match self {
             Purpose::Init { client }

@@ -33,8 +33,6 @@ pub enum Queued {
     Poll,
     /// The observer polls the nodes after this fault has ended.
     ObserveRecovery { fault: usize },
-    /// The observer reads from the nodes during this fault.
-    ObserveSpread { fault: usize },
     /// A restarted node gets its `init`.
     Init { node: usize, incarnation: i64 },
     /// A restarted node should have replied to `init` by now.
@@ -122,7 +120,7 @@ impl Engine<'_> {
                 if !self.faults.is_nemesis_over {
                     let pause = self.faults.nemesis.draw_pause();
                     self.queue.schedule(due + pause, Queued::Nemesis);
-                    self.handle_fault_step(now)?;
+                    self.handle_fault_step(now, due)?;
                 }
             }
             Queued::Calm => self.end_random_faults(now)?,
@@ -137,15 +135,7 @@ impl Engine<'_> {
                 self.perform(now, story_time, action)?;
             }
             Queued::Poll => self.poll(now)?,
-
-            // The observer gives up if its reads could change the run's outcome.
-            Queued::ObserveRecovery { fault } | Queued::ObserveSpread { fault }
-                if !self.may_observe() =>
-            {
-                self.observations.give_up(fault, &mut self.counts.faults);
-            }
             Queued::ObserveRecovery { fault } => self.observe_recovery(now, fault)?,
-            Queued::ObserveSpread { fault } => self.observe_spread(now, fault)?,
 
             // Restarts.
             Queued::Init { node, incarnation } => {

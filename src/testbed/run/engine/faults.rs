@@ -1,11 +1,11 @@
-//! Injects and ends the faults of the [nemesis](crate::world::nemesis) or a [story](crate::story),
-//! and measures recovery.
+//! Injects and ends the faults of the [nemesis](crate::world::nemesis) or a [story](crate::story).
 //!
 //! As in Maelstrom, a killed node is restarted with the same arguments and gets `init` again, but
 //! no `topology`, except in a story. While a node is down or paused, the first few messages sent to
 //! it are buffered until it runs again. A client request may arrive before `init`, and its reply
 //! counts. If a node is killed before it replies, the client times out.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::addresses::Purpose;
@@ -16,8 +16,8 @@ use super::requests::no_reply;
 use super::{Engine, INIT_TIMEOUT};
 use crate::recording::event::{NodeChange, RunEvent};
 use crate::run::options::Options;
-use crate::run::result::Fault;
-use crate::run::spread::{DETECTION_TIME, Spread};
+use crate::run::result::{Fault, Recovery};
+use crate::run::spread;
 use crate::support::failure::Failure;
 use crate::support::rng::Rng;
 use crate::world::nemesis::{FaultStart, FaultStep, FaultType, Nemesis, Shape, separates_nodes};
@@ -156,9 +156,14 @@ impl Faults {
 }
 
 impl Engine<'_> {
-    /// Runs the nemesis's next step, which starts or ends a fault.
-    pub(super) fn handle_fault_step(&mut self, now: Instant) -> Result<(), Failure> {
+    /// Runs the nemesis's step that was `due`, which starts or ends a fault.
+    pub(super) fn handle_fault_step(&mut self, now: Instant, due: Instant) -> Result<(), Failure> {
         self.clients.end_turn();
+        let latest_start = self.last_partition.latest_random_start;
+        if latest_start.is_some_and(|latest| self.load_time(due) > latest) {
+            return self.end_random_faults(now);
+        }
+
         match self.faults.nemesis.next_step(self.options.nodes.count) {
             FaultStep::Begin(fault) => self.begin_fault(now, fault),
             FaultStep::End(fault_type) => self.end_fault(now, fault_type),
@@ -174,13 +179,11 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Injects a fault, and adds it to the run's list of faults for the report. Also schedules the
-    /// observer's reads, which measure how fast new values spread while the fault lasts.
+    /// Injects a fault, and adds it to the run's list of faults for the report.
     pub(super) fn begin_fault(&mut self, now: Instant, fault: FaultStart) -> Result<(), Failure> {
         // Stop any measurement for an earlier fault, because the new fault would distort it.
-        self.observations.interrupt(now, &mut self.counts.faults);
+        self.observations.interrupt(&mut self.counts.faults);
 
-        let index = self.counts.faults.len();
         let fault_type = fault.fault_type();
         let kind = fault.kind();
         let shape = match &fault {
@@ -193,21 +196,23 @@ impl Engine<'_> {
             kind,
             nodes,
             shape,
+            components: self.find_components(),
             start: now,
             // The remaining fields are filled in later, as the fault is measured and ends.
             end: None,
-            recovery: None,
-            was_interrupted: false,
+            recovery: Recovery::Unknown,
             accepted: 0,
             spread_times: Vec::new(),
-            is_unobservable: false,
         });
-
-        // The reads begin once the nodes have had time to notice the fault.
-        self.observations.spread = Some(Spread::new(index));
-        let observe = Queued::ObserveSpread { fault: index };
-        self.queue.schedule(now + DETECTION_TIME, observe);
         Ok(())
+    }
+
+    /// The groups of running nodes that can reach each other.
+    fn find_components(&self) -> Vec<BTreeSet<usize>> {
+        let slots = &self.faults.slots;
+        let is_running = |node: &usize| matches!(slots[*node].state, State::Up | State::Starting);
+        let is_open = |src, dest| !self.transport.network.is_cut(src, dest);
+        spread::components((0..slots.len()).filter(is_running).collect(), is_open)
     }
 
     /// Cuts links, or kills or pauses nodes. Returns the nodes that were hit: none for a partition.
@@ -255,35 +260,14 @@ impl Engine<'_> {
         Ok(nodes)
     }
 
-    /// Ends the latest open fault of this type, if any, and starts to measure the recovery.
+    /// Ends the latest open fault of this type, if any.
     pub(super) fn end_fault(&mut self, now: Instant, fault_type: FaultType) -> Result<(), Failure> {
-        self.observations.end_spread(now, &mut self.counts.faults);
-
         let is_open = |fault: &Fault| fault.fault_type == fault_type && fault.end.is_none();
         if let Some(index) = self.counts.faults.iter().rposition(is_open) {
             self.undo_fault(now, index)?;
-            self.begin_timing_recovery(now, index);
+            self.begin_observing(now, index);
         }
         Ok(())
-    }
-
-    /// Starts to measure how long it takes, after fault number `index`, until every node returns
-    /// all values accepted so far. If that cannot be measured, the fault notes why.
-    fn begin_timing_recovery(&mut self, now: Instant, index: usize) {
-        let is_another_fault_active = !self.faults.nemesis.is_idle();
-        if is_another_fault_active {
-            self.counts.faults[index].was_interrupted = true;
-            return;
-        }
-        let Some(recovery) = self.load.recovery() else {
-            self.counts.faults[index].is_unobservable = true;
-            return;
-        };
-
-        let required = recovery.require_accepted();
-        self.observations.begin_recovery(index, required);
-        self.queue
-            .schedule(now, Queued::ObserveRecovery { fault: index });
     }
 
     /// Heals the partition, or restarts or resumes the nodes, of the run's fault number `index`.
@@ -349,12 +333,26 @@ impl Engine<'_> {
         }
         slot.needs_init = false;
 
-        let purpose = Purpose::Restart { node, incarnation };
-        let id = self.clients.addresses.first_request(purpose);
-        let line = self.encode_request(id, node, &Request::Init);
-
         let timeout = Queued::InitTimeout { node, incarnation };
         self.queue.schedule(now + INIT_TIMEOUT, timeout);
+        self.send_after_restart(now, node, &Request::Init)
+    }
+
+    /// Records a request that sets up a restarted node, and sends it from a new address.
+    fn send_after_restart(
+        &mut self,
+        now: Instant,
+        node: usize,
+        request: &Request,
+    ) -> Result<(), Failure> {
+        let incarnation = self.faults.slots[node].incarnation();
+        let purpose = Purpose::Restart { node, incarnation };
+        let id = self.clients.addresses.first_request(purpose);
+        let line = self.encode_request(id, node, request);
+
+        self.counts.client_messages += 1;
+        self.recording
+            .record_send(now, self.transport.next_id(), &line)?;
         self.log_send(now, &line);
         self.write_to(node, &line)
     }
@@ -387,10 +385,7 @@ impl Engine<'_> {
         // Unlike Maelstrom, a story sends `topology` again. hubcast has no use for one.
         let needs_topology = self.options.nodes.bin.is_some() && self.load.profile().has_topology;
         if self.is_story() && needs_topology {
-            let purpose = Purpose::Restart { node, incarnation };
-            let id = self.clients.addresses.first_request(purpose);
-            let line = self.encode_request(id, node, &Request::Topology);
-            self.write_to(node, &line)?;
+            self.send_after_restart(now, node, &Request::Topology)?;
         }
 
         self.deliver_buffered(now, node)

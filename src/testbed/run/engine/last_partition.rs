@@ -15,6 +15,8 @@ use hubcast::time::Instant;
 pub struct LastPartitionState {
     /// Whether the run has one.
     pub is_planned: bool,
+    /// A random fault that began later in the load than this would be cut short by the calm.
+    pub latest_random_start: Option<Duration>,
     /// The nodes that it cuts off, until one of them is sent a write. Meanwhile, operations go to
     /// them first. Chance alone may send them no write, and leave their retries untested.
     pub unwritten: Vec<usize>,
@@ -43,6 +45,10 @@ impl Engine<'_> {
     pub(super) fn schedule_last_partition(&mut self, now: Instant) {
         if let Some(last) = self.options.plan_last_partition() {
             self.last_partition.is_planned = true;
+            let shortest_fault = self.options.faults.interval / 2;
+            let latest_start = last.calm_from.saturating_sub(shortest_fault);
+            self.last_partition.latest_random_start = Some(latest_start);
+
             self.queue.schedule(now + last.calm_from, Queued::Calm);
             self.queue
                 .schedule(now + last.start, Queued::LastPartition(last));

@@ -5,6 +5,7 @@
 //! To *record* a message is to write it to the run's files. To *log* it is to print it for
 //! `--log-net-send` or `--log-net-recv`.
 
+use super::addresses::Purpose;
 use super::clients::Request;
 use super::events::{Packet, Queued};
 use super::floods::Sent;
@@ -83,10 +84,9 @@ impl Engine<'_> {
         self.log_send(now, line);
         self.log_recv(now, line);
 
-        // Some addresses belong to no client: the testbed sends its own requests from them, such as
-        // the reads that time a recovery. Replies to those are not recorded.
-        let is_for_testbed = self.clients.addresses.purpose(address).client().is_none();
-        if !is_for_testbed {
+        // A reply is recorded if its request was.
+        let purpose = self.clients.addresses.purpose(address);
+        if !matches!(purpose, Purpose::Observer { .. } | Purpose::Probe) {
             self.record_reply(now, node, dest, line, body)?;
         }
         self.handle_reply(now, node, address, body)

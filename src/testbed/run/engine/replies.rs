@@ -213,13 +213,6 @@ impl Engine<'_> {
         counts.latency.push(now - operation.begun.time);
         self.last_partition.handle_ok(now, operation);
 
-        // During a fault, start timing how long the added value takes to reach the other nodes.
-        if let Some(spread) = &mut self.observations.spread
-            && let Some(value) = self.load.added_value(operation)
-        {
-            spread.add_value(now, node, value);
-        }
-
         // If the nodes hold a set of integers, the history also lists those that a read returned.
         let is_set = entry(self.options.workload).is_set;
         let read_values = if is_set {

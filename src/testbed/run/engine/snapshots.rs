@@ -3,9 +3,10 @@
 //! A read can change what a node does: it may refresh the node's view of `seq-kv`, or make it ask
 //! its peers. So how much is recorded depends on the node:
 //!
-//! - Reading a built-in node has no side effects, so it is read after every message it receives,
-//!   until one holds more than [`MAX_WATCHED`] values.
-//! - In `play`, an external node is polled on a timer.
+//! - Reading a simulated hubcast node has no side effects, so it is read after every message it
+//!   receives, until one holds more than [`MAX_WATCHED`] values.
+//! - `play` draws any node's values. It reads a simulated node in the same way, and polls a process
+//!   on a timer.
 //! - Otherwise only the story's own reads and the final reads are recorded.
 
 use std::time::Duration;
@@ -29,9 +30,11 @@ const MAX_WATCHED: usize = 250;
 impl Engine<'_> {
     /// Takes each node's first snapshot and, in `play`, starts polling.
     pub(super) fn begin_snapshots(&mut self) -> Result<(), Failure> {
+        let options = self.options;
+        let may_watch = options.nodes.bin.is_none() || options.load.is_in_playground;
         if self.interactive_steps.is_some() {
             self.queue.schedule(self.host.now(), Queued::Poll);
-        } else if self.is_story() && !self.options.virtual_time {
+        } else if self.is_story() && !(options.virtual_time && may_watch) {
             self.stop_watching(self.host.now())?;
         }
         (0..self.node_ids.len()).try_for_each(|node| self.snapshot_built_in(node))

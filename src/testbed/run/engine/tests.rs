@@ -1,29 +1,21 @@
-use std::cell::Cell;
-use std::rc::Rc;
-
 use super::*;
 use crate::nodes::sans_io::{Node, SansIoHost};
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
-use crate::workloads::Kind;
 use crate::workloads::Rule;
 use hubcast::json::Json;
 use hubcast::message::{self, Message};
 
-/// A node that calls a service after `init` and before each `echo_ok`. It stores no values.
+/// A node that calls a service before each `echo_ok`. It stores no values.
 #[derive(Clone, Default)]
 struct ServiceUser {
     /// The service to call for each `echo`.
     service: &'static str,
-    /// The service to read from after `init`.
-    startup_service: Option<&'static str>,
     /// Whether n0 and n1 reply to each other's clients.
     swaps_replies: bool,
     /// After this many echoes, it writes a line that is not a message.
     max_echoes: Option<usize>,
     echoes: Vec<Json<'static>>,
-    /// How many reads all nodes have received.
-    reads: Rc<Cell<u64>>,
 }
 
 impl Node for ServiceUser {
@@ -31,7 +23,6 @@ impl Node for ServiceUser {
         let json = Json::parse(line).unwrap();
         let received = Message::read(&json).unwrap();
         let (name, body, kind) = (received.dest, received.body, received.kind().unwrap());
-        self.reads.set(self.reads.get() + u64::from(kind == "read"));
         match kind {
             "echo" if self.max_echoes == Some(self.echoes.len()) => out.extend(b"full\n"),
             "echo" => {
@@ -55,9 +46,6 @@ impl Node for ServiceUser {
             "swap" => reply(name, body.get("request").unwrap(), out),
             _ if received.msg_id.is_some() => reply(name, &json, out),
             _ => {}
-        }
-        if let Some(service) = self.startup_service.filter(|_| kind == "init") {
-            message::write(out, name, service, |call| call.word("type", "read"));
         }
     }
 }
@@ -103,21 +91,6 @@ fn using(service: &'static str) -> ServiceUser {
 fn run_echo(words: &str) -> Counts {
     let result = run(using("lin-tso"), &format!("-w echo {words}"));
     result.unwrap().counts
-}
-
-#[test]
-fn the_observer_never_polls_nodes_that_use_seq_kv() {
-    let observer_reads = |service| {
-        let node = ServiceUser {
-            startup_service: Some(service),
-            ..ServiceUser::default()
-        };
-        let all_reads = Rc::clone(&node.reads);
-        let result = run(node, "--node-count 3 --rate 5 --nemesis partition");
-        all_reads.get() - result.unwrap().counts.of(Kind::Read).outcomes.all()
-    };
-    assert_eq!(observer_reads("seq-kv"), 0);
-    assert!(observer_reads("lin-kv") > 0);
 }
 
 #[test]

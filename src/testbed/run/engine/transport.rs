@@ -104,12 +104,6 @@ impl Transport {
         server >= self.nodes
     }
 
-    /// Whether the server with this name has sent or received a message.
-    pub fn was_used(&self, name: &str) -> bool {
-        self.find(name)
-            .is_some_and(|server| self.message_counts[server] > 0)
-    }
-
     /// The last message's `id` in the recording.
     pub fn last_id(&self) -> u64 {
         self.last_id

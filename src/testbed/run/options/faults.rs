@@ -49,7 +49,7 @@ impl Options {
     }
 
     /// A challenge's first partition lasts for 30 to 35% of the load, which is longer than a
-    /// client's 5 s timeout. A retry delay that keeps doubling recovers before the last one begins.
+    /// client's 5 s timeout.
     fn first_partition_length(&self) -> Duration {
         let share = 0.3 + 0.05 * Rng::new(self.seed, "nemesis").fraction();
         self.load.time_limit.mul_f64(share)

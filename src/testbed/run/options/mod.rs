@@ -286,6 +286,7 @@ fn default_load(job: Job) -> LoadOptions {
         has_concurrency: false,
         keys: workloads::KeyDistribution::default(),
         steps: Vec::new(),
+        is_in_playground: false,
         warm_up: Duration::ZERO,
         quiet: Duration::from_secs(10),
     }

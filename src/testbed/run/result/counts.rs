@@ -1,6 +1,6 @@
 //! Counters and measurements for a run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -132,21 +132,39 @@ pub struct Fault {
     pub nodes: Vec<usize>,
     /// Who was cut off; `None` unless this is a partition.
     pub shape: Option<Shape>,
+    /// The [groups of nodes](crate::run::spread) that could still reach each other.
+    pub components: Vec<BTreeSet<usize>>,
     pub start: Instant,
     /// When the partition was healed, or the nodes were started or resumed.
     pub end: Option<Instant>,
-    /// The time from the end of the fault until every node returned all values accepted by then;
-    /// `None` if that never happened.
-    pub recovery: Option<Duration>,
-    /// Whether an overlapping fault prevented measuring recovery.
-    pub was_interrupted: bool,
+    pub recovery: Recovery,
     /// How many values were accepted during the fault, excluding those that do not
     /// [count](crate::run::spread). The field in `results.json` is `given`.
     pub accepted: usize,
     /// Sorted spread times for the values that reached their whole component.
     pub spread_times: Vec<Duration>,
-    /// Whether this workload's replies cannot reveal the recovery.
-    pub is_unobservable: bool,
+}
+
+/// The time from the end of a fault until every node had all the values accepted by then.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Recovery {
+    Took(Duration),
+    /// The next fault came first, or an earlier one was still going on.
+    Interrupted,
+    /// A value was still missing at the final reads.
+    NotSeen,
+    /// The run cannot tell.
+    Unknown,
+}
+
+impl Recovery {
+    /// How long it took, if it was timed.
+    pub fn time(self) -> Option<Duration> {
+        match self {
+            Recovery::Took(time) => Some(time),
+            _ => None,
+        }
+    }
 }
 
 /// A client's wait for a reply that did not come in time.
@@ -220,6 +238,15 @@ pub struct Counts {
 }
 
 impl Counts {
+    /// Whether any node had been killed by `time`.
+    pub fn has_kill_by(&self, time: Instant) -> bool {
+        let mut kills = self
+            .faults
+            .iter()
+            .filter(|it| it.fault_type == FaultType::Kill);
+        kills.any(|kill| kill.start <= time && !kill.nodes.is_empty())
+    }
+
     /// The counts for one kind of operation.
     pub fn of(&mut self, kind: Kind) -> &mut KindCounts {
         self.kinds

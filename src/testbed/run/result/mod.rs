@@ -21,7 +21,7 @@ use std::time::Duration;
 use super::options::{Job, Options};
 use crate::workloads::{FindingKind, ProblemGroup, Role, Rule, Verdict, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
-pub use counts::{Counts, Fault, KindCounts, Timeout};
+pub use counts::{Counts, Fault, KindCounts, Recovery, Timeout};
 pub use findings::{describe_excesses, find_silence, find_unusable_replies};
 pub use outcome::{Check, Metric, Outcome};
 pub use ranking::{Finding, Ranked, Ranking, Source};
@@ -220,7 +220,7 @@ impl RunResult {
             .counts
             .faults
             .iter()
-            .filter_map(|fault| fault.recovery)
+            .filter_map(|fault| fault.recovery.time())
             .collect();
         times.sort();
         let upper = quantile(&times, 0.5)?;

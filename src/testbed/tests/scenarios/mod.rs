@@ -378,9 +378,10 @@ const HUB: usize = 0;
 
 /// Runs in virtual time, and deletes the run's files afterwards.
 fn run_options(options: &Options) -> RunResult {
-    let (result, _) = in_scratch_dir(|dir| {
+    let result = in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
-        run_virtual(options, recording, None, ProgressLine::Hidden).unwrap()
+        let (result, _) = run_virtual(options, recording, None, ProgressLine::Hidden).unwrap();
+        crate::explain::ExplainedRun::new(result, dir).result
     });
     let seed = options.seed;
     assert_eq!(result.verdict.lost, [], "values were lost with seed {seed}");

@@ -248,7 +248,7 @@ fn median_recovery_from_a_partition_takes_at_most_750_ms() {
         let mut options = Options::new(Job::Partition);
         (options.load.time_limit, options.seed) = (secs(60), seed);
         for fault in run_options(&options).counts.faults {
-            let recovery = fault.recovery.filter(|_| !fault.was_interrupted);
+            let recovery = fault.recovery.time();
             kinds.entry(fault.kind).or_default().extend(recovery);
         }
     }

@@ -102,6 +102,10 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
                 is_caught,
                 "a node that sends only once should lose values in challenge {id} with seed {seed}"
             );
+            assert!(
+                !broken.fails_by_last_partition,
+                "the first one costs values too"
+            );
             for bin in ["--bin star", ""] {
                 let correct = run_built_in(&options(bin));
                 let verdict = correct.verdict_line();
@@ -152,6 +156,13 @@ fn check_last_partition(options: &Options) {
             let client = text(event.get("client").unwrap());
             sides.insert(minority.contains(&client[1..].parse().unwrap()));
         }
+    }
+    for fault in &result.counts.faults {
+        let length = fault.end.unwrap() - fault.start;
+        assert!(
+            length >= Duration::from_secs(1),
+            "{length:?} in `{command}`"
+        );
     }
     assert_eq!(sides.len(), 2, "both sides should get a write: `{command}`");
     assert_eq!(result.counts.final_start - end, Duration::from_secs(10));

@@ -184,10 +184,6 @@ impl Load for SetLoad {
         Some(count("read_ok", self.elements(body)?.len()))
     }
 
-    fn added_value(&self, operation: &Operation) -> Option<i64> {
-        (operation.kind == self.protocol.add).then_some(operation.id)
-    }
-
     fn recovery(&mut self) -> Option<&mut dyn Recovery> {
         Some(self)
     }

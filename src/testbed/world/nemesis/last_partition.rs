@@ -10,8 +10,8 @@ use super::{Kind, Shape};
 use crate::support::rng::Rng;
 
 /// How long the last partition lasts beyond the last write. By then a node has flushed its last
-/// batch, and one that retries only once has done so. A retry delay that keeps doubling still
-/// recovers within the quiet period.
+/// batch, and one that retries only once has done so. A retry delay that keeps doubling can grow
+/// beyond the quiet period meanwhile, so it needs a cap.
 pub const OUTLAST: Duration = Duration::from_secs(3);
 
 /// The plan for a run's last partition. Its times count from the start of the load.

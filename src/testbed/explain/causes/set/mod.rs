@@ -12,6 +12,7 @@ pub mod breakdown;
 mod cause;
 mod counts;
 pub mod flights;
+pub mod holdings;
 pub mod journey;
 pub mod retransmissions;
 mod route;
@@ -23,9 +24,11 @@ pub mod wire;
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hubcast::json::Json;
+use hubcast::time::Instant;
 
 use super::fields::{Carriers, Item, Read, find_carriers};
 use super::replay::replay;
@@ -49,7 +52,7 @@ pub struct Values<'a> {
     /// Each node's last read.
     final_reads: BTreeMap<usize, Read>,
     /// The messages that carry each value.
-    carriers: Carriers,
+    pub carriers: Arc<Carriers>,
     /// The (sender, receiver) pairs that exchanged values. A probe or an ack makes nobody a peer.
     links: BTreeSet<(usize, usize)>,
     /// All messages.
@@ -97,6 +100,11 @@ impl<'a> Values<'a> {
     /// which messages carry each value. Also indexes the messages by sender and receiver: all of
     /// them in `traffic`, and those of the types that carry values in `value_traffic`.
     pub fn new(run: &'a Recorded<'a>) -> Values<'a> {
+        Values::with_carriers(run, None)
+    }
+
+    /// Like [`Values::new`], but skips the search if the run's `carriers` are already known.
+    pub fn with_carriers(run: &'a Recorded<'a>, carriers: Option<Arc<Carriers>>) -> Values<'a> {
         let mut by_number: BTreeMap<i64, (Item, &Operation<'_>)> = BTreeMap::new();
         let mut reads = Vec::new();
         for operation in &run.operations {
@@ -123,7 +131,7 @@ impl<'a> Values<'a> {
         }
 
         let (items, operations): (Vec<_>, Vec<_>) = by_number.into_values().unzip();
-        let carriers = find_carriers(run, &items, &reads);
+        let carriers = carriers.unwrap_or_else(|| find_carriers(run, &items, &reads).into());
         let with_values: Vec<&Message<'_>> = run
             .messages
             .iter()
@@ -150,6 +158,26 @@ impl<'a> Values<'a> {
     /// The (sender, receiver) pairs that exchanged values.
     pub fn links(&self) -> impl Iterator<Item = (usize, usize)> {
         self.links.iter().copied()
+    }
+
+    /// Whether the partition that began at `start` accounts for the loss of a value: it was sent or
+    /// dropped since then, and did not get to the nodes that lack it before their last reads.
+    pub fn is_lost_to_partition(&self, number: i64, start: Instant) -> bool {
+        let Ok(index) = self.items.binary_search_by_key(&number, |it| it.number) else {
+            return false;
+        };
+        let spread = self.spread(index);
+
+        let mut drops = spread
+            .messages(&spread.mentions)
+            .filter_map(|it| it.dropped);
+        let has_met_it =
+            spread.operation.begun.time >= start || drops.any(|(at, _)| at.time >= start);
+        let is_unreached = |node: &usize| {
+            let arrival = spread.arrived_at(*node);
+            arrival.is_none_or(|at| at > spread.last_reads[node].begun)
+        };
+        has_met_it && spread.missing.iter().all(is_unreached)
     }
 
     /// What to call the last reads of `nodes`: they are not final if a later one failed.

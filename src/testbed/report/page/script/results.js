@@ -315,7 +315,7 @@ const showFaults = () => {
     const end = watchButton(endName, k + 1, fault.end_s ?? fault.start_s);
     return [
       hasOnlyPartitions ? fault.kind : `${fault.fault} ${fault.kind}`,
-      ...data.fault_times[k],
+      ...data.fault_times[k].slice(0, data.has_recoveries ? 3 : 2),
       ...(hasSpread ? spread : []),
       element('span', {}, data.fault_victims[k]),
       element('span', {}, start, ' ', end),
@@ -325,15 +325,15 @@ const showFaults = () => {
     hasOnlyPartitions ? 'partition' : 'fault',
     startName,
     endName,
-    'recovery',
+    ...(data.has_recoveries ? ['recovery'] : []),
     ...(hasSpread ? ['reached', 'median', 'maximum'] : []),
     data.victims_heading,
     'watch',
   ];
-  const recovery = `Recovery is the time from the ${endName} until every node returns all ${ITEMS} accepted before it.`;
+  const recovery = `Recovery is the time from the ${endName} until every node has all ${ITEMS} accepted before it.`;
   const reached = ` Reached counts the ${ITEMS} that got to every connected node during the fault, ignoring its first and last seconds. The median and maximum are how long that took.`;
   const interrupted = data.interruptions ? ` ${capitalize(data.interruptions)}.` : '';
-  const text = recovery + interrupted + (hasSpread ? reached : '');
+  const text = (data.has_recoveries ? recovery : '') + interrupted + (hasSpread ? reached : '');
   const explanation = element('p', {className: 'soft small'}, text);
   explanation.style.margin = '6px 0 0';
   $('partitions').append(

@@ -74,7 +74,7 @@ const addRequest = (at, client, node, body) => {
  */
 const inferValues = (at, node, body) => {
   if (!run.isInferred || node === SERVICE) return;
-  const content = JSON.stringify({...body, msg_id: undefined, in_reply_to: undefined});
+  const content = JSON.stringify({...body, msg_id: undefined, in_reply_to: undefined, offset: undefined, ack: undefined});
   const numbers = new Set(content.match(/(?<!\w)-?\d+/g)?.map(Number));
   const known = valuesAt(node, at).values;
   const added = run.requests.filter(each => isValueRequest(each) && numbers.has(each.value) && !known.includes(each.value));

@@ -48,5 +48,6 @@ const drawTable = () => {
   const table = given.length ? html('table', {}, ...head, ...rows) : html('span', {class: 'soft small'}, 'Nothing yet.');
   // A button that is replaced between press and release gets no click.
   if (!table.isEqualNode($('values').firstChild)) $('values').replaceChildren(table);
+  $('polled').hidden = run.isInferred || isTxn();
   $('inferred').hidden = !run.isInferred || isTxn();
 };
