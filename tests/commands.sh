@@ -52,10 +52,9 @@ run_suite() {
     *' --profile'* | *' --release '* | *' -r '*) ;;
     *) set -- --profile quick "$@" ;;
     esac
-    # These options ask for the output that the runner would replace with its total.
+    # These options ask for something other than a run of the tests.
     case " $* " in
-    *' --no-run '* | *' --message-format'* | *' --list '* | *' --format'* | *' --help '* | \
-        *' --doc '* | *' --nocapture '* | *' --no-capture '* | *' --show-output '*) exec cargo test "$@" ;;
+    *' --no-run '* | *' --list '* | *' --help '*) exec cargo test "$@" ;;
     esac
 
     mkdir -p target

@@ -16,8 +16,7 @@ use text::Text;
 /// The calls of cargo that build `profile` and run a command line.
 fn expected_calls(profile: &str, line: &str) -> Vec<String> {
     let options = format!("--quiet --target-dir target --profile {profile}");
-    let lines = "-Cdebuginfo=line-tables-only -Csplit-debuginfo=unpacked -Cstrip=none \
-                 -Cforce-unwind-tables";
+    let lines = "-Cdebuginfo=line-tables-only -Cstrip=none -Cforce-unwind-tables";
     let mut calls = vec![
         format!("build {options} --bin hubcast --bin flood --bin testbed"),
         format!("rustc {options} --bin star-stepper -- {lines}"),
@@ -41,6 +40,7 @@ fn make_tools_dir(name: &str) -> PathBuf {
         let found = found.unwrap_or_else(|| panic!("{tool} should be in /bin or /usr/bin"));
         symlink(found, tools.join(tool)).unwrap();
     }
+    write_program(&tools.join("uname"), "#!/bin/sh\necho FreeBSD\n");
     tools
 }
 
@@ -400,6 +400,13 @@ fn the_suite_runs_every_binary_and_ends_with_its_total() {
     stdout.assert_contains("the cause");
     stdout.assert_ends_with("FAILED  small fails\nFAIL: 2 passed, 1 failed, 0 skipped\n");
     run(0, "fails").assert_contains("\nPASS: ");
+    for output in ["--exact", "--nocapture"] {
+        let mut command = Command::new(tree.dir.join("run.sh"));
+        command.args(["test", "--profile", "dev", "--", "mistyped", output]);
+        run_command(101, command)
+            .printed()
+            .assert_contains("No test ran");
+    }
 
     std::fs::write(tree.dir.join("src/lib.rs"), "not Rust").unwrap();
     run(101, "fails").assert_lacks("PASS");

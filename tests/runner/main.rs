@@ -4,7 +4,7 @@
 //! cargo to start each binary through a *runner*, which is this program again. The runner only
 //! announces the command and exits. That leaves building and selecting the tests to cargo.
 
-use std::io;
+use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
@@ -28,13 +28,25 @@ const WORKERS: usize = 3;
 /// The binaries that wait the longest. They start first, so that the others run meanwhile.
 const LONGEST: [&str; 3] = ["testbed_process", "torture", "play"];
 
+/// These options ask for the output that the total would replace.
+const PLAIN_OPTIONS: [&str; 6] = [
+    "--doc",
+    "--format",
+    "--message-format",
+    "--no-capture",
+    "--nocapture",
+    "--show-output",
+];
+
 /// Cargo's exit status for a failed build or test.
 const FAILURE: u8 = 101;
 
 fn main() -> io::Result<ExitCode> {
     let args: Vec<String> = std::env::args().skip(1).collect();
+    let is_plain = |arg: &String| PLAIN_OPTIONS.iter().any(|it| arg.starts_with(it));
     match args.split_first() {
         Some((first, command)) if first == ANNOUNCE => announce(command),
+        _ if args.iter().any(is_plain) => run_plainly(&args),
         _ => run_suite(&args),
     }
 }
@@ -93,11 +105,39 @@ fn run_suite(args: &[String]) -> io::Result<ExitCode> {
     total.add(run_binaries(binaries)?);
 
     print!("\n{}", total.summary());
-    Ok(ExitCode::from(if total.has_failures() {
-        FAILURE
+    Ok(exit_code(&total))
+}
+
+/// Runs `cargo test ARGS`, and passes its output on.
+fn run_plainly(args: &[String]) -> io::Result<ExitCode> {
+    let (reader, writer) = io::pipe()?;
+    let mut cargo = Command::new("cargo")
+        .arg("test")
+        .args(args)
+        .stdout(writer)
+        .spawn()?;
+
+    let mut stdout = String::new();
+    for line in BufReader::new(reader).split(b'\n') {
+        let line = String::from_utf8_lossy(&line?).into_owned() + "\n";
+        print!("{line}");
+        stdout += &line;
+    }
+
+    let total = Tally::parse("cargo", cargo.wait()?, &stdout, "");
+    if total.is_empty() {
+        eprint!("{}", total.summary());
+    }
+    Ok(exit_code(&total))
+}
+
+/// A run without any test fails, since a mistyped filter would otherwise look like a pass.
+fn exit_code(total: &Tally) -> ExitCode {
+    if total.has_failures() || total.is_empty() {
+        ExitCode::from(FAILURE)
     } else {
-        0
-    }))
+        ExitCode::SUCCESS
+    }
 }
 
 /// Runs the test binaries, a few at a time.
