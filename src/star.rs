@@ -46,24 +46,22 @@
 //! `src/flood.rs` is the naive node that this one improves on, and `src/star.py` is
 //! this node in Python. Afterwards, read the three modules in `src/star/`, which are all it needs.
 
-// Without `path`, Rust would look for the modules beside this file.
+// Without `path`, Rust would look for the modules beside this file. They and `main` are `pub`
+// so that another program can include this one.
 #[path = "star/json.rs"]
-mod json;
+pub mod json;
 #[path = "star/message.rs"]
-mod message;
+pub mod message;
 #[path = "star/stdio.rs"]
-mod stdio;
+pub mod stdio;
 
 use std::collections::BTreeSet;
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use json::Json;
 use message::{ErrorCode, Field, Message, Refusal, Value};
 use stdio::Input;
-
-/// A point in time, counted from the node's start, so that tests can simulate time.
-pub type Instant = Duration;
 
 /// How long the hub batches values. With two hops of 100 ms, a value takes at most 390 ms unless a
 /// message is dropped. Challenge 3d allows a median of 400 ms and a maximum of 600 ms.
@@ -308,19 +306,18 @@ impl Star {
 /// lines that one read completes, and sends whatever is due.
 ///
 /// In other languages, `select` with a timeout can wait for both.
-fn main() -> io::Result<()> {
+pub fn main() -> io::Result<()> {
     let mut star = Star::default();
     let mut out = Vec::new();
     let mut input = Input::stdin()?;
     let output = stdio::unbuffered(io::stdout())?;
-    let start = std::time::Instant::now();
 
     while !input.has_ended {
         let deadline = star.poll_timeout();
-        let wait = deadline.map(|deadline| deadline.saturating_sub(start.elapsed()));
+        let wait = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
         let lines = input.wait_and_read(wait)?;
 
-        let now = start.elapsed();
+        let now = Instant::now();
         for line in lines {
             let result = line.and_then(|bytes| star.handle_line(now, &bytes, &mut out));
             if let Err(reason) = result {

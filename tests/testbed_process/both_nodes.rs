@@ -64,13 +64,6 @@ fn a_missing_star_is_reported_before_anything_runs() {
 }
 
 #[test]
-fn a_missing_stepper_is_no_verdict_on_the_star() {
-    let command = testbed_beside(&empty_dir("no-stepper"), "trace --bin star");
-    let stderr = run_command(2, command).stderr;
-    stderr.assert_contains_all(&["cannot simulate the star: ", "/star-stepper: "]);
-}
-
-#[test]
 fn an_interruption_stops_the_stars_nodes_too() {
     let dir = empty_dir("both-interrupted");
     let pids = dir.join("pids");

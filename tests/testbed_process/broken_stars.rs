@@ -1,5 +1,4 @@
-//! Edits of `src/star.rs`. Every way to break retransmit-until-ack has a command that shows it, and
-//! an edit that panics or never rests gets an answer.
+//! Edits of `src/star.rs`. Every way to break retransmit-until-ack has a command that shows it.
 
 use crate::test_size::full_or_reduced;
 use crate::*;
@@ -10,12 +9,12 @@ const TIMER: &str = "link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER
 /// The README's experiment.
 const NO_TIMER: &str = "link.send_at = None;";
 
-const STEPPER: &str = "-o star-stepper src/testbed/nodes/lesson/stepper.rs";
-const PROCESS: &str = "-o star src/star.rs";
+pub const STEPPER: &str = "-o star-stepper src/testbed/nodes/lesson/stepper.rs";
+pub const PROCESS: &str = "-o star src/star.rs";
 
 /// Copies the source, replaces `right` with `wrong` in the star, and compiles a `program`: the
 /// [`STEPPER`] or the [`PROCESS`]. Returns the directory.
-fn compile_edit(name: &str, (right, wrong): (&str, &str), program: &str) -> PathBuf {
+pub fn compile_edit(name: &str, (right, wrong): (&str, &str), program: &str) -> PathBuf {
     let dir = empty_dir(&format!("broken-star-{name}"));
     let mut copy = Command::new("cp");
     run_command(0, copy.arg("-R").arg(root().join("src")).arg(&dir));
@@ -156,64 +155,5 @@ fn both_correct_nodes_pass_without_a_warning() {
         // Both nodes have recovered from losing their hub.
         let row = stdout.lines().find(|it| it.starts_with("the last one"));
         assert_eq!(row.unwrap().matches(" ms").count(), 2, "in:\n{stdout}");
-    }
-}
-
-/// An edit whose panic is raised inside std, and the place that a screen must name.
-fn find_panic() -> ((&'static str, &'static str), String) {
-    let drain = "drain(..ack - link.acked)";
-    let mut lines = include_str!("../../src/star.rs").lines();
-    let line = 1 + lines.position(|it| it.contains(drain)).unwrap();
-    ((drain, "drain(..ack + 9)"), format!("star.rs:{line}"))
-}
-
-#[test]
-#[ignore = "slow: ./run.sh test-long"]
-fn a_panic_names_its_line_in_virtual_time() {
-    let (edit, place) = find_panic();
-    let dir = compile_edit("panic", edit, STEPPER);
-
-    let traced = run_command(1, testbed_beside(&dir, "trace --bin star"));
-    traced.stdout.assert_contains("flushes the batch");
-    traced.stdout.assert_lacks("silence");
-    traced
-        .stderr
-        .assert_contains_all(&[place.as_str(), "out of range"]);
-
-    for args in [
-        "efficient --virtual --verbose",
-        "challenges 3b --virtual --bin star",
-    ] {
-        let printed = run_command(1, testbed_beside(&dir, args)).printed();
-        printed.assert_contains_all(&["FAIL", &place]);
-    }
-}
-
-#[test]
-#[ignore = "slow: ./run.sh test-long"]
-fn a_panic_names_its_line_in_a_real_process() {
-    let (edit, place) = find_panic();
-    let dir = compile_edit("real-panic", edit, PROCESS);
-    let mut command = testbed_beside(&dir, "efficient --bin star --node-count 3");
-    let printed = run_command(1, command.env_remove("RUST_BACKTRACE")).printed();
-    printed.assert_contains(&place);
-}
-
-#[test]
-#[ignore = "slow: ./run.sh test-long"]
-fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
-    let (timeout, due) = ("from_millis(1400)", "has a deadline that is always due");
-    let rest = "link.ack_at = None;";
-    for (edit, reason) in [
-        ((timeout, "from_millis(0)"), due),
-        ((timeout, "from_nanos(1)"), due),
-        ((rest, ""), due),
-        (("end += 1;", "bytes = 0;"), "looks like an endless loop"),
-        ((rest, "std::process::exit(3);"), "exit status: 3"),
-    ] {
-        let dir = compile_edit("restless", edit, STEPPER);
-        let printed = run_command(1, testbed_beside(&dir, "trace --bin star")).printed();
-        printed.unwrapped().assert_contains(reason);
-        assert!(printed.lines().count() < 50, "too long:\n{printed}");
     }
 }

@@ -23,6 +23,7 @@ mod quoted_text;
 mod recording;
 mod reports;
 mod star_in_python;
+mod stepper;
 mod store;
 mod suggestions;
 mod system;

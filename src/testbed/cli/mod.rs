@@ -453,7 +453,7 @@ mod tests {
             ),
             (
                 "efficient --virtual --log-stderr",
-                "nodes in memory have no stderr",
+                "simulated nodes log only to files",
             ),
             (
                 "challenges --only 3f",

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use super::child::{Assignment, Child, Summary, notes_width};
-use super::{check_for_signal, job, open_run_dir, own_program, print};
+use super::{check_for_signal, job, note_other_source, open_run_dir, own_program, print};
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
 use crate::report::summary::{Layout, settings};
@@ -39,12 +39,12 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
         return Ok(true);
     }
 
+    job::check_node(options)?;
+    job::check_node(&options_for_star(options)?)?;
+    note_other_source(&Program::built_in_star());
+
     let layout = Layout::for_stdout(options);
     print(&settings::headline_for_both_nodes(options, layout));
-    if !options.virtual_time {
-        job::find_node(options)?;
-        job::find_node(&options_for_star(options)?)?;
-    }
 
     // If hubcast's run ends early, dropping the child stops the star's.
     let dir = open_run_dir(&options.directory(), options.workload.name())?;

@@ -15,7 +15,8 @@ use super::{check_for_signal, print, print_abort, print_error, programs_on_path}
 use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use crate::explain::ExplainedRun;
 use crate::nodes::processes::{Processes, build_hint};
-use crate::nodes::{file_limit, signals};
+use crate::nodes::program::Program;
+use crate::nodes::{file_limit, lesson, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
 use crate::report::maelstrom::{INVALID, announce_results, last_line};
@@ -92,7 +93,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     print(&settings::headline(options, layout));
 
     // Reject a bad path to the node program before creating a directory.
-    let program = find_node_unless_in_memory(options)?;
+    let program = check_node(options)?;
     print_previous_run(options, program.as_deref());
 
     // The checkers assume that nodes start empty, so journals from an earlier run can cause a
@@ -359,7 +360,7 @@ pub fn execute(options: &Options, command: &str, dir: &RunDir) -> Result<Explain
 /// entry for the list of runs, under the name `command`: first as running, then with the outcome.
 pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<ExplainedRun, Failure> {
     // Reject a bad path to the node program before deleting the earlier run's files.
-    let program = find_node_unless_in_memory(options)?;
+    let program = check_node(options)?;
 
     let mut entry = Entry::new(command, options.nodes.bin.as_deref());
     entry.fingerprint = previous::fingerprint(options, program.as_deref());
@@ -576,10 +577,20 @@ fn path_hint(name: &Path) -> Option<String> {
     }
 }
 
-/// Like [`find_node`], but `None` for nodes that are simulated in this process.
-fn find_node_unless_in_memory(options: &Options) -> Result<Option<PathBuf>, Failure> {
-    let is_in_memory = options.virtual_time && !options.maelstrom;
-    (!is_in_memory).then(|| find_node(options)).transpose()
+/// Like [`find_node`], but `None` for simulated nodes.
+///
+/// # Errors
+///
+/// As for [`find_node`], or if the nodes are stars that cannot be simulated.
+pub fn check_node(options: &Options) -> Result<Option<PathBuf>, Failure> {
+    if !options.virtual_time || options.maelstrom {
+        return find_node(options).map(Some);
+    }
+
+    if options.nodes.bin.as_ref().is_some_and(Program::is_star) {
+        lesson::check_stars(options.nodes.count)?;
+    }
+    Ok(None)
 }
 
 /// The executable for a run. `flood` and `star` fall back to the binaries next to hubcast.

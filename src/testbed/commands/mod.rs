@@ -54,6 +54,16 @@ pub fn own_program() -> Result<PathBuf, Failure> {
     Ok(own.with_file_name("hubcast"))
 }
 
+/// Says so if a built-in node differs from its source in the current directory. `run.sh` compiles
+/// the sources that it finds, but an installed `hubcast` cannot.
+pub fn note_other_source(program: &Program) {
+    if caller::is_hubcast()
+        && let Some(note) = program.describe_other_source()
+    {
+        print_error(&note);
+    }
+}
+
 /// ` --bin PATH` and any ` -- ARGS`, quoted for a shell; empty if there is no program. It must end
 /// the command line, because whatever follows would go to the node.
 fn bin_option(program: Option<&Program>) -> String {

@@ -103,10 +103,7 @@ pub fn story_options(
 /// [`Failure`] if there is no such program, or it lacks the story's workload.
 pub fn check_program(story: &Story, program: Option<&Program>) -> Result<(), Failure> {
     let options = story_options(story, program, Path::new("")).map_err(Failure::usage)?;
-    if !options.virtual_time {
-        job::find_node(&options)?;
-    }
-    Ok(())
+    job::check_node(&options).map(drop)
 }
 
 /// How long the nodes keep running after a story's last step.

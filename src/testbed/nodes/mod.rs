@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`processes`] | any program as a node; [`signals`] stops them, [`stalls`] detects CPU starvation |
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
-//! | [`lesson`], [`sans_io`] | the lesson's nodes in memory |
+//! | [`lesson`], [`sans_io`] | the lesson's nodes in virtual time |
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
 //! | [`cpu`] | the CPU time that processes use |
 //! | [`diagnosis`] | crashes, races and stuck goroutines in a node's stderr |

@@ -78,6 +78,11 @@ impl Program {
         Program { path, kind, args }
     }
 
+    /// Whether this is the lesson's `star`.
+    pub fn is_star(&self) -> bool {
+        self.kind == Kind::Star
+    }
+
     /// Whether the testbed has a copy of this node that runs in virtual time.
     pub fn is_built_in(&self) -> bool {
         matches!(self.kind, Kind::Flood | Kind::Star)

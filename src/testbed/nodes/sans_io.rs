@@ -1,11 +1,13 @@
-//! Nodes without I/O, in memory on a virtual clock. The clock jumps to the next delivery or
-//! deadline.
+//! Nodes that take turns on a virtual clock, which jumps to the next delivery or deadline. The lines
+//! that reach a node at one instant share a turn.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::io::BufRead;
 
 use hubcast::time::Instant;
 
 use super::Host;
+use super::diagnosis::Diagnosis;
 use crate::support::failure::Failure;
 
 /// A node without I/O. It appends its messages to `out`.
@@ -24,81 +26,97 @@ pub trait Node {
         false
     }
 
-    /// How the node ended, if it has exited and can say more than that.
+    /// Why the node keeps the clock from advancing, if it does. The words follow its name.
+    fn describe_hang(&self) -> Option<String> {
+        None
+    }
+
+    /// See [`Host::partial_line`].
+    fn partial_line(&self) -> String {
+        String::new()
+    }
+
+    /// What the node has logged.
+    fn diagnosis(&self) -> Diagnosis {
+        Diagnosis::default()
+    }
+
+    /// See [`Host::exit_report`]; `None` if the node has no log.
     fn exit_report(&self) -> Option<String> {
         None
     }
 }
 
+/// A new node, or why there is none.
+type Started = Result<Box<dyn Node>, Failure>;
+
 /// Nodes that run the same program and share a clock.
 pub struct SansIoHost {
     now: Instant,
-    /// Creates a node.
-    start: Box<dyn Fn() -> Box<dyn Node>>,
+    /// Creates the node with this index.
+    start: Box<dyn Fn(usize) -> Started>,
     /// The nodes; `None` for a node that is down.
     nodes: Vec<Option<Box<dyn Node>>>,
     /// Pending output, as (node, line) pairs.
     output: VecDeque<(usize, Vec<u8>)>,
     /// Input queued for each paused node, as in a pipe.
     paused: BTreeMap<usize, Vec<Vec<u8>>>,
-    /// How many timeouts each node has had in the current millisecond.
-    timeouts: BTreeMap<usize, usize>,
+    /// The nodes that have had input since their last turn ended.
+    awake: VecDeque<usize>,
 }
 
 impl SansIoHost {
     pub fn new(nodes: usize, start: impl Fn() -> Box<dyn Node> + 'static) -> SansIoHost {
-        SansIoHost {
+        SansIoHost::try_new(nodes, move |_| Ok(start())).expect("these nodes always start")
+    }
+
+    /// Starts each node, given its index.
+    ///
+    /// # Errors
+    ///
+    /// The first [`Failure`] of `start`.
+    pub fn try_new(
+        nodes: usize,
+        start: impl Fn(usize) -> Started + 'static,
+    ) -> Result<SansIoHost, Failure> {
+        let nodes = (0..nodes).map(|node| start(node).map(Some));
+        Ok(SansIoHost {
             now: Instant::ZERO,
-            nodes: (0..nodes).map(|_| Some(start())).collect(),
+            nodes: nodes.collect::<Result<_, _>>()?,
             start: Box::new(start),
             output: VecDeque::new(),
             paused: BTreeMap::new(),
-            timeouts: BTreeMap::new(),
-        }
+            awake: VecDeque::new(),
+        })
     }
 
-    /// Runs one turn in which a node handles these lines.
-    fn run_turn(&mut self, node: usize, lines: &[Vec<u8>]) -> Result<(), Failure> {
+    /// Lets a node handle a line or, if there is none, end its turn.
+    fn step(&mut self, node: usize, line: Option<&[u8]>) -> Result<(), Failure> {
         let Some(program) = &mut self.nodes[node] else {
             return Ok(());
         };
         let mut out = Vec::new();
-        for line in lines {
-            program.handle_line(self.now, line, &mut out);
+        match line {
+            Some(line) => program.handle_line(self.now, line, &mut out),
+            None => program.end_turn(self.now, &mut out),
         }
-        program.end_turn(self.now, &mut out);
-        let lines = out
-            .split_inclusive(|&byte| byte == b'\n')
-            .map(|line| (node, line[..line.len() - 1].to_owned()));
-        self.output.extend(lines);
-        if program.has_exited() {
-            Err(Failure::died(node))
-        } else {
-            Ok(())
+
+        let lines = BufRead::split(&out[..], b'\n').map_while(Result::ok);
+        self.output.extend(lines.map(|line| (node, line)));
+
+        match program.describe_hang() {
+            Some(reason) => Err(Failure::of(node, reason)),
+            None if program.has_exited() => Err(Failure::died(node)),
+            None => Ok(()),
         }
     }
 
-    /// Moves the clock forward to `time`, unless it is already past it.
-    fn advance_to(&mut self, time: Instant) {
-        if time.as_micros() / 1000 > self.now.as_micros() / 1000 {
-            self.timeouts.clear();
+    /// Ends the turn of each node that has had input.
+    fn end_turns(&mut self) -> Result<(), Failure> {
+        while let Some(node) = self.awake.pop_front() {
+            self.step(node, None)?;
         }
-        self.now = self.now.max(time);
-    }
-
-    /// Runs the turn of a node whose deadline has come.
-    fn handle_timeout(&mut self, node: usize) -> Result<(), Failure> {
-        *self.timeouts.entry(node).or_default() += 1;
-        if self.is_spinning(node) {
-            return Err(Failure::of(node, "has a deadline that is always due"));
-        }
-        self.run_turn(node, &[])
-    }
-
-    /// Whether a node has had more timeouts in this millisecond than two timers for each node can
-    /// explain. It would hold the clock still, and the run would never end.
-    fn is_spinning(&self, node: usize) -> bool {
-        self.timeouts.get(&node) > Some(&(2 * self.nodes.len()))
+        Ok(())
     }
 
     /// The earliest deadline among running nodes, and its node.
@@ -118,22 +136,30 @@ impl Host for SansIoHost {
     }
 
     fn send(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
-        match self.paused.get_mut(&node) {
-            Some(waiting) => waiting.push(line.to_owned()),
-            None => self.run_turn(node, &[line.to_owned()])?,
+        if let Some(waiting) = self.paused.get_mut(&node) {
+            waiting.push(line.to_owned());
+            return Ok(());
         }
-        Ok(())
+
+        if !self.awake.contains(&node) {
+            self.awake.push_back(node);
+        }
+        self.step(node, Some(line))
     }
 
     fn wait(&mut self, until: Instant) -> Result<Option<(usize, Vec<u8>)>, Failure> {
+        if self.output.is_empty() {
+            self.end_turns()?;
+        }
+
         while self.output.is_empty() {
             match self.next_deadline() {
                 Some((deadline, node)) if deadline <= until => {
-                    self.advance_to(deadline);
-                    self.handle_timeout(node)?;
+                    self.now = self.now.max(deadline);
+                    self.step(node, None)?;
                 }
                 _ => {
-                    self.advance_to(until);
+                    self.now = self.now.max(until);
                     break;
                 }
             }
@@ -142,17 +168,19 @@ impl Host for SansIoHost {
     }
 
     fn kill(&mut self, node: usize) -> Result<(), Failure> {
+        self.end_turns()?;
         self.nodes[node] = None;
         self.paused.remove(&node);
         Ok(())
     }
 
     fn start(&mut self, node: usize) -> Result<(), Failure> {
-        self.nodes[node] = Some((self.start)());
+        self.nodes[node] = Some((self.start)(node)?);
         Ok(())
     }
 
     fn pause(&mut self, node: usize) -> Result<(), Failure> {
+        self.end_turns()?;
         if self.nodes[node].is_some() {
             self.paused.entry(node).or_default();
         }
@@ -161,18 +189,23 @@ impl Host for SansIoHost {
 
     fn resume(&mut self, node: usize) -> Result<(), Failure> {
         let lines = self.paused.remove(&node).unwrap_or_default();
-        self.run_turn(node, &lines)
+        lines.iter().try_for_each(|line| self.send(node, line))
+    }
+
+    fn diagnoses(&self) -> Vec<Diagnosis> {
+        let diagnoses = self
+            .nodes
+            .iter()
+            .map(|node| Some(node.as_ref()?.diagnosis()));
+        diagnoses.map(Option::unwrap_or_default).collect()
+    }
+
+    fn partial_line(&self, node: usize) -> String {
+        let program = self.nodes[node].as_ref();
+        program.map_or(String::new(), |it| it.partial_line())
     }
 
     fn exit_report(&mut self, node: usize, _overdue: Option<super::Overdue>) -> String {
-        if self.is_spinning(node) {
-            return format!(
-                "it was stopped after {} timeouts within a millisecond. `end_turn` must clear each \
-                 deadline that it meets, or move it into the future",
-                self.timeouts[&node] - 1
-            );
-        }
-
         let report = self.nodes[node].as_ref().and_then(|it| it.exit_report());
         report.unwrap_or("the node runs in memory and has no log".into())
     }

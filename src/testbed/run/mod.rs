@@ -72,8 +72,7 @@ pub fn run_live(
     engine.run().map(drop)
 }
 
-/// Runs hubcast's or the lesson's nodes in memory, on a virtual clock. hubcast's logs go to `dir`,
-/// if given.
+/// Runs hubcast's or the lesson's nodes on a virtual clock. Their logs go to `dir`, if given.
 ///
 /// # Errors
 ///
@@ -88,7 +87,11 @@ pub fn run_virtual(
     let count = options.nodes.count;
     let lesson_nodes = match options.nodes.bin.as_ref().map(|program| program.kind) {
         Some(Kind::Flood) => Some(lesson::start_floods(count)),
-        Some(Kind::Star) => Some(lesson::start_stars(count)?),
+        Some(Kind::Star) => Some(lesson::start_stars(
+            options.node_ids(),
+            options.program_args(),
+            dir,
+        )?),
         _ => None,
     };
     if let Some(mut nodes) = lesson_nodes {

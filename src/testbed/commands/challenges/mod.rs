@@ -188,9 +188,7 @@ impl Challenges {
             if options.maelstrom {
                 report = "store/latest/";
             }
-            if !options.virtual_time {
-                job::find_node(&options)?;
-            }
+            job::check_node(&options)?;
         }
         Ok(report)
     }

@@ -30,7 +30,8 @@ pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sente
     recording.has_values = true;
     let mut options = story_options(story, program, dir.path())?;
     options.load.is_in_playground = true;
-    run_virtual(&options, recording, None, ProgressLine::Hidden).map_err(|failure| failure.text)?;
+    run_virtual(&options, recording, Some(dir.path()), ProgressLine::Hidden)
+        .map_err(|failure| failure.text)?;
 
     let files = Files::read(dir.path())?;
     let transcript = program.and_then(|program| star::narrate(story, program, &files.parse()));

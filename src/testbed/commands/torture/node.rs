@@ -5,16 +5,16 @@
 
 use std::cmp::Reverse;
 use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use hubcast::workload::Name;
 
 use super::plays::{Finding, Player, Symptom};
 use super::report::Report;
 use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
-use crate::commands::{handle_signals, job, stories::story_options};
+use crate::commands::{handle_signals, stories::check_program};
 use crate::nodes::file_limit;
-use crate::nodes::program::Program;
+use crate::nodes::program::{Kind, Program};
 use crate::report::store;
 use crate::run::result::{Outcome, Ranking};
 use crate::support::args::caller::{self, quote_path};
@@ -52,11 +52,8 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
     };
 
     // Before creating a directory, check that the program exists and that enough files may be open.
-    // A built-in node needs neither check, because it runs inside the testbed, in virtual time.
-    let options = story_options(&first.parsed, Some(program), Path::new(""));
-    let starts_processes = !options.map_err(Failure::usage)?.virtual_time;
-    if starts_processes {
-        job::find_program(Some(program))?;
+    check_program(&first.parsed, Some(program))?;
+    if program.kind != Kind::Flood {
         let most_nodes = stories.iter().map(|story| story.parsed.nodes).max();
         file_limit::check_room_for(most_nodes.unwrap_or_default())?;
     }

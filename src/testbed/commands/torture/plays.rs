@@ -241,8 +241,7 @@ impl Player<'_> {
         let progress = ProgressLine::Hidden;
         let explain = |(result, _recording)| ExplainedRun::new(result, dir);
         let ended = if options.virtual_time {
-            // A built-in node runs inside the testbed. Any other program runs as processes.
-            run_virtual(options, recording, None, progress).map(explain)
+            run_virtual(options, recording, Some(dir), progress).map(explain)
         } else {
             let program = job::find_program(Some(self.program))?;
             // When this guard is dropped, it lists the nodes' new files for a later cleanup.

@@ -14,8 +14,9 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::ending::{describe_failure, describe_read};
 use crate::explain::causes::timeline::Exchanges;
 use crate::explain::causes::wire::Wire;
-use crate::explain::causes::{self, Explanation};
+use crate::explain::causes::{self, Explanation, LaneMark};
 use crate::explain::transcript::Transcript;
+use crate::explain::transcript::star::logs::list_log_rows;
 use crate::recording::reader::{Message, Operation, Party, Recorded};
 use crate::report::summary::Layout;
 use crate::story::{Action, Story, Subject};
@@ -65,7 +66,9 @@ impl Account<'_> {
 
         // The nodes' logs may have lines that no trace shows. After a failure, quote one log if it
         // is short. Otherwise only say where to find those lines.
-        if let Some(where_to_look) = self.run.describe_hidden_lines(&explanations) {
+        if !self.shows_whole_logs()
+            && let Some(where_to_look) = self.run.describe_hidden_lines(&explanations)
+        {
             text += &self.quote_short_log().unwrap_or(fill(&where_to_look));
         }
 
@@ -73,6 +76,26 @@ impl Account<'_> {
             text += &describe_traffic(self.run);
         }
         text
+    }
+
+    /// Whether every line of the nodes' logs gets a row, as the star's do.
+    fn shows_whole_logs(&self) -> bool {
+        let program = self.result.options.nodes.bin.as_ref();
+        program.is_some_and(|it| it.is_star() || (self.transcript.is_some() && it.is_ours()))
+    }
+
+    /// Replaces the few log lines in the `traces` with all of them, unless the transcript has those.
+    fn add_whole_logs(&self, traces: &mut [Explanation]) {
+        for trace in traces.iter_mut() {
+            trace
+                .sentences
+                .retain(|row| row.mark() != Some(LaneMark::Event));
+        }
+        if let (None, [first, ..]) = (self.transcript, traces) {
+            let rows = list_log_rows(self.run).into_iter();
+            first.sentences.extend(rows.map(|(_, row)| row));
+            first.sentences.sort_by_key(|row| row.at);
+        }
     }
 
     /// Chooses the items to trace. After a failure, that is only the item that failed. Otherwise it
@@ -126,6 +149,9 @@ impl Account<'_> {
         // A transcript has all messages already.
         if self.story.subject() == Subject::Broadcast && self.transcript.is_none() {
             Wire::new(self.run).add_rows(&mut explanations);
+        }
+        if self.shows_whole_logs() {
+            self.add_whole_logs(&mut explanations);
         }
 
         let traces = explanations.iter().map(|it| it.text(self.run) + "\n");

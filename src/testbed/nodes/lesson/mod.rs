@@ -1,38 +1,55 @@
-//! The lesson's own nodes on a virtual clock: [`Flood`] inside the testbed, and the star in a
+//! The lesson's own nodes on a virtual clock: [`Flood`] inside the testbed, and each star in a
 //! [`Stepper`].
 
 #[path = "../../../flood.rs"]
 #[allow(dead_code)] // The testbed does not call `main`.
 mod flood;
+mod process;
+mod protocol;
 mod stepped;
 
-use std::cell::RefCell;
-use std::rc::Rc;
+use std::path::Path;
 
 use hubcast::time::Instant;
 
+use super::file_limit;
 use super::sans_io::{Node, SansIoHost};
 use crate::support::failure::Failure;
 use flood::Flood;
-pub use stepped::read_source as read_star_source;
-use stepped::{SteppedStar, Stepper};
+use process::Stepper;
+pub use process::read_source as read_star_source;
+use stepped::SteppedStar;
 
 /// Returns a cluster of `flood` nodes.
 pub fn start_floods(nodes: usize) -> SansIoHost {
     SansIoHost::new(nodes, || Box::new(Flood::default()))
 }
 
-/// Returns a cluster of stars.
+/// Checks that this many stars can be simulated.
 ///
 /// # Errors
 ///
-/// [`Failure`] if the stepper cannot be started.
-pub fn start_stars(nodes: usize) -> Result<SansIoHost, Failure> {
-    let cannot_start = |error| Failure::usage(format!("cannot simulate the star: {error}"));
-    let stepper = Rc::new(RefCell::new(Stepper::start().map_err(cannot_start)?));
+/// [`Failure`] if the stepper cannot be started, or too few files may be open.
+pub fn check_stars(nodes: usize) -> Result<(), Failure> {
+    file_limit::check_room_for(nodes)?;
+    Stepper::start(&[], None).map(drop)
+}
 
-    let start = move || -> Box<dyn Node> { Box::new(SteppedStar::start(stepper.clone())) };
-    Ok(SansIoHost::new(nodes, start))
+/// Returns a cluster of stars with these `names` and `args`. Their logs go to `dir`, if given.
+///
+/// # Errors
+///
+/// [`Failure`] if a star cannot be started.
+pub fn start_stars(
+    names: Vec<String>,
+    args: Vec<String>,
+    dir: Option<&Path>,
+) -> Result<SansIoHost, Failure> {
+    let dir = dir.map(Path::to_owned);
+    SansIoHost::try_new(names.len(), move |node| {
+        let star = SteppedStar::start(&names[node], &args, dir.as_deref())?;
+        Ok(Box::new(star))
+    })
 }
 
 impl Node for Flood {

@@ -1,183 +1,166 @@
-//! The testbed's side of the *stepper*, the program that `stepper.rs` describes.
+//! A simulated star. As with a real one, its stdout is the wire and its stderr is its log.
 
-use std::cell::RefCell;
-use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
-use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixStream;
-use std::path::PathBuf;
-use std::process::{Child, Command};
-use std::rc::Rc;
-use std::time::Duration;
+use std::mem;
+use std::path::Path;
 
+use hubcast::message::clip;
 use hubcast::time::Instant;
 
+use super::process::{MAX_TURN, Stepper, TurnEnd};
+use crate::nodes::NodeLog;
+use crate::nodes::diagnosis::{Diagnosis, ProcessState};
 use crate::nodes::sans_io::Node;
-use crate::support::failure::with_path;
+use crate::support::failure::Failure;
+use crate::support::words::plural;
 
-/// How much real time a turn may take. An ordinary one takes less than a millisecond.
-const MAX_TURN: Duration = Duration::from_secs(10);
+/// How many turns in a row a star may take with neither input nor a wait.
+const MAX_IDLE_TURNS: usize = 5;
 
-/// The stepper is installed next to the testbed.
-#[cfg(not(test))]
-fn locate() -> io::Result<PathBuf> {
-    let testbed = std::env::current_exe()?.canonicalize()?;
-    Ok(testbed.with_file_name("star-stepper"))
-}
+/// How many turns it may take at one instant. Without latency, two stars can keep each other awake.
+const MAX_TURNS: usize = 5000;
 
-/// Cargo builds no other programs for unit tests, so they compile their own stepper.
-#[cfg(test)]
-fn locate() -> io::Result<PathBuf> {
-    static PATH: std::sync::LazyLock<PathBuf> = std::sync::LazyLock::new(|| {
-        // Other processes may be running these tests too, so the file is replaced in one step.
-        let path = std::env::current_exe().unwrap().with_extension("stepper");
-        let dir = path.with_extension(std::process::id().to_string());
-        let mut rustc = Command::new("rustc");
-        rustc
-            .args(["--edition", "2024", "-O", "--out-dir"])
-            .arg(&dir);
-        rustc.arg(concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/src/testbed/nodes/lesson/stepper.rs"
-        ));
-        assert!(rustc.status().unwrap().success());
+/// How many bytes are kept of what a star logs in a turn that does not end.
+const MAX_STUCK_LOG: usize = 200;
 
-        std::fs::rename(dir.join("stepper"), &path).unwrap();
-        let _ = std::fs::remove_dir_all(dir);
-        path
-    });
-    Ok(PATH.clone())
-}
+/// What the stepper's way of including the star adds to the paths in panics and `dbg!`.
+const DETOUR: &str = "testbed/nodes/lesson/../../../";
 
-/// The text of one of the star's source files, such as `star/json.rs`, when the stepper was built.
-pub fn read_source(file: &str) -> Option<Vec<u8>> {
-    let output = Command::new(locate().ok()?).arg(file).output().ok()?;
-    output.status.success().then_some(output.stdout)
-}
-
-/// A running stepper.
-pub struct Stepper {
-    child: Child,
-    socket: BufReader<UnixStream>,
-    /// How many stars it has started.
-    stars: u64,
-}
-
-impl Stepper {
-    /// Starts a stepper without any stars.
-    ///
-    /// # Errors
-    ///
-    /// If the program is missing or cannot be started.
-    pub fn start() -> io::Result<Stepper> {
-        let (ours, theirs) = UnixStream::pair()?;
-        ours.set_read_timeout(Some(MAX_TURN))?;
-        ours.set_write_timeout(Some(MAX_TURN))?;
-
-        let path = locate()?;
-        let child = Command::new(&path).stdin(OwnedFd::from(theirs)).spawn();
-        Ok(Stepper {
-            child: child.map_err(with_path(&path))?,
-            socket: BufReader::new(ours),
-            stars: 0,
-        })
-    }
-
-    /// Appends a turn's output to `out`, and returns the next deadline. An error says how the
-    /// process ended instead.
-    fn run_turn(&mut self, requests: &[u8], out: &mut Vec<u8>) -> Result<Option<Instant>, String> {
-        // Any other I/O error means that the process has ended, and then there is no header.
-        let mut header = String::new();
-        let _ = self.socket.get_mut().write_all(requests);
-        if let Err(error) = self.socket.read_line(&mut header)
-            && matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut)
-        {
-            let _ = self.child.kill();
-            return Err(format!(
-                "it was killed after {} s in a single turn, which looks like an endless loop",
-                MAX_TURN.as_secs()
-            ));
-        }
-
-        let mut numbers = header.split_whitespace().map_while(|it| it.parse().ok());
-        let Some(length) = numbers.next() else {
-            return Err(self.describe_end(header));
-        };
-        let _ = self.socket.by_ref().take(length).read_to_end(out);
-        Ok(numbers.next().map(Instant::from_micros))
-    }
-
-    /// Returns the process's last words, which begin with `text`, or else its exit status.
-    fn describe_end(&mut self, mut text: String) -> String {
-        let _ = self.socket.read_to_string(&mut text);
-        match self.child.wait() {
-            Ok(status) if text.is_empty() => format!("it ended with {status}"),
-            _ => text,
-        }
-    }
-}
-
-impl Drop for Stepper {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-/// One of a stepper's stars.
+/// One star, in a stepper of its own.
 pub struct SteppedStar {
-    stepper: Rc<RefCell<Stepper>>,
-    id: u64,
-    /// The requests of the current turn.
-    requests: Vec<u8>,
-    /// The star's next deadline, or else how the stepper ended during its turn.
-    state: Result<Option<Instant>, String>,
+    stepper: Stepper,
+    state: TurnEnd,
+    /// The lines for the next turn.
+    input: Vec<u8>,
+    /// The start of a line on stdout whose end has not been written yet.
+    partial: Vec<u8>,
+    log: Option<NodeLog>,
+    is_at_log_line_start: bool,
+    diagnosis: Diagnosis,
+    /// The time of the last turn, how many there have been at that time, and how many since input.
+    now: Instant,
+    turns: usize,
+    idle_turns: usize,
 }
 
 impl SteppedStar {
-    /// Adds an empty star to the stepper.
-    pub fn start(stepper: Rc<RefCell<Stepper>>) -> SteppedStar {
-        stepper.borrow_mut().stars += 1;
-        let id = stepper.borrow().stars;
-        SteppedStar {
-            stepper,
-            id,
-            requests: Vec::new(),
-            state: Ok(None),
+    /// Starts the node `name` with `args`. It keeps a log only if the run has a `dir`.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the stepper cannot be started, or the log cannot be opened.
+    pub fn start(name: &str, args: &[String], dir: Option<&Path>) -> Result<SteppedStar, Failure> {
+        let log = dir.map(|dir| NodeLog::open(dir, name)).transpose();
+        Ok(SteppedStar {
+            stepper: Stepper::start(args, dir)?,
+            state: TurnEnd::Asleep(None),
+            input: Vec::new(),
+            partial: Vec::new(),
+            log: log.map_err(Failure::cannot_write)?,
+            is_at_log_line_start: true,
+            diagnosis: Diagnosis::default(),
+            now: Instant::ZERO,
+            turns: 0,
+            idle_turns: 0,
+        })
+    }
+
+    fn count_turn(&mut self, now: Instant) {
+        let has_slept = now > self.now;
+        let is_idle = !has_slept && self.input.is_empty();
+        self.now = now;
+        self.turns = if has_slept { 1 } else { self.turns + 1 };
+        self.idle_turns = if is_idle { self.idle_turns + 1 } else { 0 };
+    }
+
+    fn write_log(&mut self, stderr: &[u8]) {
+        let text = String::from_utf8_lossy(stderr).replace(DETOUR, "");
+        if let Some(log) = &mut self.log {
+            // A full disk must not stop the node.
+            let _ = log.write(self.now, text.as_bytes(), self.is_at_log_line_start);
+            let _ = log.flush();
         }
+        self.is_at_log_line_start = text.ends_with('\n');
+        self.diagnosis.read(text.as_bytes());
     }
 }
 
 impl Node for SteppedStar {
-    fn handle_line(&mut self, now: Instant, line: &[u8], _out: &mut Vec<u8>) {
-        let start = format!("{} {} ", self.id, now.as_micros());
-        self.requests
-            .extend([start.as_bytes(), line, b"\n"].concat());
+    fn handle_line(&mut self, _now: Instant, line: &[u8], _out: &mut Vec<u8>) {
+        self.input.extend_from_slice(line);
+        self.input.push(b'\n');
     }
 
     fn end_turn(&mut self, now: Instant, out: &mut Vec<u8>) {
-        let mut requests = std::mem::take(&mut self.requests);
-        requests.extend(format!("{} {}\n", self.id, now.as_micros()).bytes());
+        self.count_turn(now);
+        let input = mem::take(&mut self.input);
+        let mut stderr = Vec::new();
+        self.state = self
+            .stepper
+            .run_turn(now, &input, [&mut self.partial, &mut stderr]);
 
-        if self.state.is_ok() {
-            self.state = self.stepper.borrow_mut().run_turn(&requests, out);
+        if matches!(self.state, TurnEnd::Stuck) {
+            self.partial.clear();
+            stderr.truncate(MAX_STUCK_LOG);
+        }
+        if !stderr.is_empty() {
+            self.write_log(&stderr);
+        }
+        if let Some(last) = self.partial.iter().rposition(|&byte| byte == b'\n') {
+            out.extend_from_slice(&self.partial[..=last]);
+            self.partial.drain(..=last);
         }
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
-        *self.state.as_ref().ok()?
+        match self.state {
+            TurnEnd::Asleep(deadline) => deadline,
+            TurnEnd::Exited(_) | TurnEnd::Stuck => None,
+        }
     }
 
     fn has_exited(&self) -> bool {
-        self.state.is_err()
+        matches!(self.state, TurnEnd::Exited(_))
+    }
+
+    fn describe_hang(&self) -> Option<String> {
+        if matches!(self.state, TurnEnd::Stuck) {
+            Some(format!(
+                "spent {} s in a single turn, which looks like an endless loop, or a wait outside \
+                 `poll`, which needs real time",
+                MAX_TURN.as_secs()
+            ))
+        } else if self.idle_turns >= MAX_IDLE_TURNS {
+            let text = "never sleeps, so virtual time cannot pass: it keeps calling `poll` with a \
+                        timeout of zero, as when it has a deadline that is always due";
+            Some(text.into())
+        } else if self.turns >= MAX_TURNS {
+            Some(format!(
+                "never sleeps, so virtual time cannot pass: it woke {MAX_TURNS} times at one instant"
+            ))
+        } else {
+            None
+        }
+    }
+
+    fn partial_line(&self) -> String {
+        if self.partial.is_empty() {
+            return String::new();
+        }
+        let bytes = plural(self.partial.len(), "byte");
+        let text = clip(&String::from_utf8_lossy(&self.partial));
+        format!("; it wrote {bytes} with no trailing newline: {text}")
+    }
+
+    fn diagnosis(&self) -> Diagnosis {
+        self.diagnosis.clone()
     }
 
     fn exit_report(&self) -> Option<String> {
-        self.state.clone().err()
-    }
-}
-
-impl Drop for SteppedStar {
-    fn drop(&mut self) {
-        let _ = writeln!(self.stepper.borrow_mut().socket.get_mut(), "{}", self.id);
+        let (status, process) = match &self.state {
+            TurnEnd::Exited(status) => (status.as_str(), ProcessState::Ended),
+            _ => ("the testbed stopped it", ProcessState::Running),
+        };
+        let last_lines = self.diagnosis.describe_last_lines(process);
+        Some(format!("{status}{}{last_lines}", self.partial_line()))
     }
 }

@@ -77,7 +77,8 @@ pub struct Recorded<'a> {
     /// Whether the end is missing because a file reached its size limit.
     pub is_truncated: bool,
     pub directory: PathBuf,
-    begin: Duration,
+    /// When the story began, counted from the start of the run.
+    pub begin: Duration,
     has_server_traffic: OnceCell<bool>,
     /// Node logs, loaded on demand.
     logs: Vec<OnceCell<Vec<LogLine>>>,

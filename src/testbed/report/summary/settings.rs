@@ -73,7 +73,7 @@ fn clock(options: &Options) -> &'static str {
     if options.maelstrom {
         "real, on Maelstrom"
     } else if options.virtual_time {
-        "virtual, nodes in memory"
+        "virtual"
     } else {
         "real, one process per node"
     }

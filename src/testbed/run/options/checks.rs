@@ -112,7 +112,7 @@ impl Options {
         }
         if self.output.log_stderr && self.virtual_time {
             return reject(
-                "nodes in memory have no stderr: drop --log-stderr or --virtual, or read the \
+                "simulated nodes log only to files: drop --log-stderr or --virtual, or read the \
                  run's node-logs/",
             );
         }

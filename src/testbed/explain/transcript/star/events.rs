@@ -10,7 +10,10 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::HUB;
+use super::logs::list_log_rows;
+use crate::explain::causes::diagram::Sentence;
 use crate::explain::transcript::warm_up;
+use crate::nodes::program::Program;
 use crate::recording::reader::{Message, Operation, Recorded};
 use crate::story::{Action, Story};
 use crate::workloads::Mark;
@@ -63,6 +66,8 @@ pub enum Event<'a> {
     Queued(usize),
     Arrived(usize),
     Dropped(usize, DropReason),
+    /// A node writes a line to stderr.
+    Logged(Sentence),
 }
 
 impl Delta {
@@ -200,6 +205,7 @@ pub fn read_deltas(run: &Recorded<'_>) -> Option<Vec<Delta>> {
 /// The events of the warm-up and the story, in time order.
 pub fn list_events<'a>(
     story: &'a Story,
+    program: &Program,
     run: &'a Recorded<'a>,
     deltas: &[Delta],
 ) -> Vec<(Mark, Event<'a>)> {
@@ -212,6 +218,11 @@ pub fn list_events<'a>(
         if let Some((at, reason)) = delta.dropped {
             events.push((at, Event::Dropped(index, reason)));
         }
+    }
+    // Other programs often log every message, which would bury the transcript.
+    if program.is_ours() {
+        let rows = list_log_rows(run).into_iter();
+        events.extend(rows.map(|(at, row)| (at, Event::Logged(row))));
     }
 
     // Simultaneous events go in the order in which they were recorded. The sort is stable, so a

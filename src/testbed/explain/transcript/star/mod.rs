@@ -1,7 +1,7 @@
 //! Narrates a story on the star (`src/star.rs`), from nothing but its recording.
 //!
-//! The star logs nothing, and this module knows none of its timers. Each sentence follows from the
-//! messages:
+//! This module knows none of the star's timers. Apart from the lines of its [`logs`], each sentence
+//! follows from the messages:
 //!
 //! - A **batch starts** for a leaf when the hub learns a value that the leaf did not send, and is
 //!   **flushed** by the next delta to that leaf with a new value.
@@ -12,6 +12,7 @@
 //! program with the star's wire format gets the same transcript, such as `src/star.py`.
 
 mod events;
+pub mod logs;
 mod messages;
 mod order;
 mod requests;
@@ -38,7 +39,7 @@ use stream::Stream;
 pub const STORY: &str = include_str!("../../../story/star.story");
 
 /// What follows each mark in the legend, which has only those that the transcript uses.
-const MEANINGS: [(LaneMark, &str); 8] = [
+const MEANINGS: [(LaneMark, &str); 9] = [
     (LaneMark::Client, " client request"),
     (LaneMark::Sent, " sent"),
     (LaneMark::Received, "<--- received"),
@@ -47,6 +48,7 @@ const MEANINGS: [(LaneMark, &str); 8] = [
     (LaneMark::Fault, " story step"),
     (LaneMark::Batch, " batch starts"),
     (LaneMark::Flush, " batch flushed"),
+    (LaneMark::Event, " logged"),
 ];
 
 /// The space between two entries of the legend.
@@ -123,12 +125,19 @@ fn narrate_until(
     }
 
     let mut narrator = Narrator::new(story, program, run, &deltas);
-    for (at, event) in events::list_events(story, run, &deltas) {
-        if abort.is_some_and(|abort| abort < at.time) {
-            break;
+    for (at, event) in events::list_events(story, program, run, &deltas) {
+        if abort.is_some_and(|abort| abort < at.time) && !matches!(event, Event::Logged(_)) {
+            continue;
         }
 
-        narrator.now = at;
+        // A log line may have no place of its own in the recording.
+        narrator.now = match event {
+            Event::Logged(_) => Mark {
+                index: at.index.max(narrator.now.index),
+                ..at
+            },
+            _ => at,
+        };
         match event {
             Event::Step(Action::End) => break,
             Event::Step(step) => narrator.describe_step(step),
@@ -137,6 +146,7 @@ fn narrate_until(
             Event::LateReply(exchange, reply) => narrator.describe_late_reply(exchange, reply),
             Event::Sent(index) if narrator.transfers.contains_key(&index) => {}
             Event::Sent(index) => narrator.describe_sending(index),
+            Event::Logged(row) => narrator.add(Style::Plain, &row.marks, None, row.words),
             Event::Queued(index) => narrator.describe_queueing(index),
             Event::Arrived(index) => narrator.describe_arrival(index),
             Event::Dropped(index, reason) => narrator.describe_drop(index, reason),

@@ -1,0 +1,60 @@
+//! Turns the stars' logs into rows, so that `eprintln!` shows what goes on inside.
+
+use std::collections::BTreeMap;
+
+use hubcast::time::Instant;
+
+use super::LaneMark;
+use crate::explain::causes::diagram::Sentence;
+use crate::nodes::read_log;
+use crate::recording::reader::{Party, Recorded};
+use crate::workloads::Mark;
+
+/// The most characters that a row shows of a line.
+const MAX_SHOWN: usize = 500;
+
+/// A row for each line that the nodes logged during the story, with its place in the recording. A
+/// panic is left to the verdict.
+pub fn list_log_rows(run: &Recorded<'_>) -> Vec<(Mark, Sentence)> {
+    let turns = find_turns(run);
+    let begin = Instant::ZERO + run.begin;
+    let is_panic = |line: &str| line.starts_with("thread '") && line.contains(" panicked at ");
+
+    let mut rows = Vec::new();
+    for (node, name) in run.nodes.iter().enumerate() {
+        let lines = read_log(&run.directory, name)
+            .into_iter()
+            .take_while(|(_, line)| !is_panic(line))
+            .filter(|(at, line)| *at >= begin && !line.trim().is_empty());
+
+        for (at, mut line) in lines {
+            if let Some((end, _)) = line.char_indices().nth(MAX_SHOWN) {
+                line.replace_range(end.., "...");
+            }
+
+            let time = Instant::ZERO + (at - begin);
+            let turn = turns.get(&(Party::Node(node), time));
+            let index = run.began.index.max(turn.copied().unwrap_or_default());
+            let words = format!("{name}'s log: {line}");
+            let row = Sentence::at_nodes(time, &[node], LaneMark::Event, words);
+            rows.push((Mark { index, time }, row));
+        }
+    }
+    rows
+}
+
+/// The line of the recording after which a node acted at a given time: that of its last input, or
+/// else the one before its first output.
+fn find_turns(run: &Recorded<'_>) -> BTreeMap<(Party, Instant), u64> {
+    let mut turns = BTreeMap::new();
+    for message in &run.messages {
+        let before = message.sent.index.saturating_sub(1);
+        turns
+            .entry((message.src, message.sent.time))
+            .or_insert(before);
+        if let Some(at) = message.arrived {
+            turns.insert((message.dest, at.time), at.index);
+        }
+    }
+    turns
+}

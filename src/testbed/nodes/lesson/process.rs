@@ -1,0 +1,222 @@
+//! Starts the *stepper*, the program that `stepper.rs` describes, and runs its turns.
+//!
+//! This module needs `unsafe` code, because std cannot wait for several pipes.
+#![allow(unsafe_code)]
+
+use std::ffi::c_int;
+use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
+use std::time::Duration;
+
+use hubcast::time::Instant;
+
+use super::protocol::{NEVER, Nfds, POLLIN, PollFd, VERSION, read_number};
+use crate::nodes::processes::error_hint;
+use crate::support::failure::Failure;
+
+unsafe extern "C" {
+    fn poll(entries: *mut PollFd, count: Nfds, timeout_ms: c_int) -> c_int;
+}
+
+/// How much real time a turn may take. An ordinary one takes less than a millisecond.
+pub const MAX_TURN: Duration = Duration::from_secs(10);
+
+/// The longest single wait. No more counts towards [`MAX_TURN`], so that Ctrl-Z fails no star.
+const MAX_WAIT: Duration = Duration::from_secs(1);
+
+/// How many bytes of a turn's output are read. A star that writes more blocks, and runs out of time.
+const MAX_OUTPUT: usize = 256 << 20;
+
+const REINSTALL: &str = "install all of hubcast's programs together, or use run.sh";
+
+/// The stepper is installed next to the testbed.
+#[cfg(not(test))]
+fn locate() -> io::Result<PathBuf> {
+    let testbed = std::env::current_exe()?.canonicalize()?;
+    Ok(testbed.with_file_name("star-stepper"))
+}
+
+/// Cargo builds no other programs for unit tests, so they compile their own stepper.
+#[cfg(test)]
+fn locate() -> io::Result<PathBuf> {
+    static PATH: std::sync::LazyLock<PathBuf> = std::sync::LazyLock::new(|| {
+        // Other processes may be running these tests too, so the file is replaced in one step.
+        let path = std::env::current_exe().unwrap().with_extension("stepper");
+        let dir = path.with_extension(std::process::id().to_string());
+        let mut rustc = Command::new("rustc");
+        rustc
+            .args(["--edition", "2024", "-O", "--out-dir"])
+            .arg(&dir);
+        rustc.arg(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/src/testbed/nodes/lesson/stepper.rs"
+        ));
+        assert!(rustc.status().unwrap().success());
+
+        std::fs::rename(dir.join("stepper"), &path).unwrap();
+        let _ = std::fs::remove_dir_all(dir);
+        path
+    });
+    Ok(PATH.clone())
+}
+
+/// The text of one of the star's source files, such as `star/json.rs`, when the stepper was built.
+pub fn read_source(file: &str) -> Option<Vec<u8>> {
+    let mut stepper = Stepper::spawn(Command::new(locate().ok()?)).ok()?;
+    writeln!(stepper.channel, "{file}").ok()?;
+
+    let mut text = Vec::new();
+    stepper.channel.read_to_end(&mut text).ok()?;
+    stepper.child.wait().ok()?.success().then_some(text)
+}
+
+/// How a turn ended.
+pub enum TurnEnd {
+    /// The star waits for input, and for this deadline.
+    Asleep(Option<Instant>),
+    /// The process has ended, with this status.
+    Exited(String),
+    /// It did not end within [`MAX_TURN`].
+    Stuck,
+}
+
+/// A running stepper. Dropping it ends the process.
+pub struct Stepper {
+    child: Child,
+    channel: UnixStream,
+    /// The star's stdout and stderr.
+    pipes: [PipeReader; 2],
+}
+
+impl Stepper {
+    /// Starts a stepper whose star gets `args`, and works in `dir`.
+    ///
+    /// # Errors
+    ///
+    /// A usage [`Failure`] if the program is missing, is of another version or cannot run here.
+    pub fn start(args: &[String], dir: Option<&Path>) -> Result<Stepper, Failure> {
+        let path = locate().map_err(Failure::cannot("find the testbed's own binary"))?;
+        let refuse = |reason: &str| {
+            Failure::usage(format!(
+                "cannot simulate the star: {}: {reason}",
+                path.display()
+            ))
+        };
+        if !path.exists() {
+            return Err(refuse(&format!("it is missing; {REINSTALL}")));
+        }
+
+        // Without a backtrace, a panic inside std would not name the star's line.
+        let mut command = Command::new(&path);
+        command.args(args).env("RUST_BACKTRACE", "1");
+        command.current_dir(dir.unwrap_or(Path::new(".")));
+        let mut stepper = Stepper::spawn(command)
+            .map_err(|error| refuse(&format!("{error}{}", error_hint(&error))))?;
+
+        // After an I/O error, the greeting is wrong too.
+        let mut greeting = String::new();
+        let _ = stepper.channel.write_all(VERSION.as_bytes());
+        let _ = BufReader::new(&stepper.channel).read_line(&mut greeting);
+        match greeting.strip_prefix("error: ") {
+            Some(reason) => Err(refuse(reason.trim_end())),
+            None if greeting == VERSION => Ok(stepper),
+            None => Err(refuse(&format!("it is from another version; {REINSTALL}"))),
+        }
+    }
+
+    fn spawn(mut command: Command) -> io::Result<Stepper> {
+        let (channel, stdin) = UnixStream::pair()?;
+        channel.set_read_timeout(Some(MAX_TURN))?;
+        channel.set_write_timeout(Some(MAX_TURN))?;
+
+        let (stdout, their_stdout) = io::pipe()?;
+        let (stderr, their_stderr) = io::pipe()?;
+        command
+            .stdin(OwnedFd::from(stdin))
+            .stdout(their_stdout)
+            .stderr(their_stderr);
+        Ok(Stepper {
+            child: command.spawn()?,
+            channel,
+            pipes: [stdout, stderr],
+        })
+    }
+
+    /// Wakes the star at `now` with this `input`. Appends what it writes to stdout and stderr to the
+    /// two `outputs`.
+    pub fn run_turn(
+        &mut self,
+        now: Instant,
+        input: &[u8],
+        mut outputs: [&mut Vec<u8>; 2],
+    ) -> TurnEnd {
+        // If this fails, the process has ended, which the next read shows.
+        let header = [now.as_micros(), input.len() as u64].map(u64::to_le_bytes);
+        let _ = self
+            .channel
+            .write_all(&[header.as_flattened(), input].concat());
+
+        // `poll` checks these in order, so it sees whatever was written before the turn's end.
+        let [stdout, stderr] = self.pipes.each_ref().map(AsRawFd::as_raw_fd);
+        let mut entries = [self.channel.as_raw_fd(), stdout, stderr].map(|fd| PollFd {
+            fd,
+            events: POLLIN,
+            revents: 0,
+        });
+
+        let mut elapsed = Duration::ZERO;
+        while elapsed < MAX_TURN {
+            let start = std::time::Instant::now();
+            // SAFETY: the pointer is to three entries, as the count says.
+            let ready = unsafe { poll(entries.as_mut_ptr(), 3, MAX_WAIT.as_millis() as c_int) };
+
+            if ready == 1 && entries[0].revents != 0 {
+                return self.end_turn();
+            }
+            if ready > 0 {
+                self.read_outputs(&mut entries[1..], &mut outputs);
+            }
+            elapsed += start.elapsed().min(MAX_WAIT);
+        }
+
+        let _ = self.child.kill();
+        TurnEnd::Stuck
+    }
+
+    /// Reads once from each pipe that is ready. Switches off the entry of one that has ended.
+    fn read_outputs(&mut self, entries: &mut [PollFd], outputs: &mut [&mut Vec<u8>; 2]) {
+        let mut chunk = [0; 16 << 10];
+        for ((entry, pipe), output) in entries.iter_mut().zip(&mut self.pipes).zip(outputs) {
+            if entry.revents == 0 {
+                continue;
+            }
+
+            let count = pipe.read(&mut chunk).unwrap_or(0);
+            output.extend_from_slice(&chunk[..count]);
+            if count == 0 || output.len() > MAX_OUTPUT {
+                entry.fd = -1;
+            }
+        }
+    }
+
+    fn end_turn(&mut self) -> TurnEnd {
+        match read_number(&self.channel) {
+            Ok(NEVER) => TurnEnd::Asleep(None),
+            Ok(deadline) => TurnEnd::Asleep(Some(Instant::from_micros(deadline))),
+            Err(_) => TurnEnd::Exited(match self.child.wait() {
+                Ok(status) => status.to_string(),
+                Err(error) => error.to_string(),
+            }),
+        }
+    }
+}
+
+impl Drop for Stepper {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}

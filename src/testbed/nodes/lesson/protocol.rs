@@ -1,0 +1,49 @@
+//! What the testbed and a stepper say to each other, over the socket that is the stepper's stdin.
+//!
+//! The testbed begins with a line. If that names one of the star's source files, the stepper writes
+//! the text that it was built from, and exits. If it is [`VERSION`], the stepper repeats it, or else
+//! writes why it cannot run. Then they take turns:
+//!
+//! | writer | content |
+//! |---|---|
+//! | the testbed | the time, a length, and that many bytes for the star's stdin |
+//! | the stepper | when the star wants to wake, or [`NEVER`] |
+//!
+//! Numbers have eight bytes in little-endian order, and times are in microseconds.
+
+use std::ffi::{c_int, c_short};
+use std::io::{self, Read};
+
+/// Change this whenever the protocol changes.
+pub const VERSION: &str = "star-stepper 2\n";
+
+/// The deadline of a star that waits only for input.
+pub const NEVER: u64 = u64::MAX;
+
+/// Reads a number.
+///
+/// # Errors
+///
+/// If the other side has gone.
+pub fn read_number(mut channel: impl Read) -> io::Result<u64> {
+    let mut bytes = [0; 8];
+    channel.read_exact(&mut bytes)?;
+    Ok(u64::from_le_bytes(bytes))
+}
+
+/// C's `struct pollfd`. The testbed calls `poll`, and the stepper defines it.
+#[repr(C)]
+pub struct PollFd {
+    pub fd: c_int,
+    pub events: c_short,
+    pub revents: c_short,
+}
+
+/// The event "there is something to read".
+pub const POLLIN: c_short = 1;
+
+/// C's `nfds_t`.
+#[cfg(target_os = "linux")]
+pub type Nfds = std::ffi::c_ulong;
+#[cfg(not(target_os = "linux"))]
+pub type Nfds = std::ffi::c_uint;

@@ -1,0 +1,159 @@
+//! Virtual time runs the whole star, and every edit of it gets an answer.
+
+use crate::broken_stars::{PROCESS, STEPPER, compile_edit};
+use crate::*;
+
+/// A line of `end_turn`, after which a delta has been written.
+const SENT: &str = "let count = values.len();";
+
+/// An edit whose panic is raised inside std, and the place that a screen must name.
+fn find_panic() -> ((&'static str, &'static str), String) {
+    let drain = "drain(..ack - link.acked)";
+    let mut lines = include_str!("../../src/star.rs").lines();
+    let line = 1 + lines.position(|it| it.contains(drain)).unwrap();
+    ((drain, "drain(..ack + 9)"), format!("star.rs:{line}"))
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_panic_names_its_line_in_virtual_time() {
+    let (edit, place) = find_panic();
+    let dir = compile_edit("panic", edit, STEPPER);
+
+    let traced = run_command(1, testbed_beside(&dir, "trace --bin star"));
+    traced.stdout.assert_contains("flushes the batch");
+    traced.stdout.assert_lacks("silence");
+    traced
+        .stderr
+        .assert_contains_all(&[place.as_str(), "out of range"]);
+
+    for args in [
+        "efficient --virtual --verbose",
+        "challenges 3b --virtual --bin star",
+    ] {
+        let printed = run_command(1, testbed_beside(&dir, args)).printed();
+        printed.assert_contains_all(&["FAIL", &place]);
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_panic_names_its_line_in_a_real_process() {
+    let (edit, place) = find_panic();
+    let dir = compile_edit("real-panic", edit, PROCESS);
+    let mut command = testbed_beside(&dir, "efficient --bin star --node-count 3");
+    let printed = run_command(1, command.env_remove("RUST_BACKTRACE")).printed();
+    printed.assert_contains(&place);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
+    let (timeout, due) = ("from_millis(1400)", "has a deadline that is always due");
+    let rest = "link.ack_at = None;";
+    for (edit, reason) in [
+        ((timeout, "from_nanos(1)"), due),
+        (("star.end_turn(now, &mut out);", ""), due),
+        (("read(wait)", "read(Some(Duration::ZERO))"), "never sleeps"),
+        (
+            (rest, "std::thread::sleep(BATCH_TIME);"),
+            "a wait outside `poll`",
+        ),
+        (("end += 1;", "bytes = 0;"), "looks like an endless loop"),
+        ((rest, "std::process::exit(3);"), "exit status: 3"),
+    ] {
+        let dir = compile_edit("restless", edit, STEPPER);
+        let printed = run_command(1, testbed_beside(&dir, "trace --bin star")).printed();
+        printed.unwrapped().assert_contains(reason);
+        assert!(printed.lines().count() < 50, "too long:\n{printed}");
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_log_line_is_a_row_at_its_node_and_time() {
+    let log = format!(r#"{SENT} eprintln!("{{count}} for {{}}", link.neighbour);"#);
+    let dir = compile_edit("log", (SENT, &log), STEPPER);
+    let stdout = run_command(0, testbed_beside(&dir, "trace --bin star")).stdout;
+    stdout.assert_contains("ok\n  0.020 s  |    !    |     n1's log: 1 for n0\n  0.020 s  |    o ");
+    assert_eq!(stdout.matches("'s log: ").count(), 6, "in:\n{stdout}");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_log_names_a_field_that_was_renamed_at_one_end() {
+    let dir = compile_edit("renamed", (r#"("offset", &"#, r#"("seq", &"#), STEPPER);
+    for args in ["trace", "efficient --virtual --node-count 3 --rate 5"] {
+        let stdout = output(testbed_beside(&dir, &format!("{args} --bin star"))).stdout;
+        stdout.unwrapped().assert_contains("offset is missing");
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn lines_longer_than_a_pipe_holds_change_nothing() {
+    let padded = r#"("ack", &{
+        let spaces = " ".repeat(1 << 20);
+        eprintln!("{spaces}");
+        format!("{spaces}{}", link.received)
+    })"#;
+    let dir = compile_edit("long", (r#"("ack", &link.received)"#, padded), STEPPER);
+    let stdout = run_command(0, testbed_beside(&dir, "trace --bin star")).stdout;
+    assert_eq!(stdout, run(0, "short-lines", "trace --bin star").stdout);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_star_in_an_endless_loop_does_not_outlive_the_testbed() {
+    // Opening a FIFO waits for its other end, and reading it ends when the writer has gone.
+    let hang = r#"let _fifo = std::fs::File::create(std::env::var("FIFO").unwrap()); loop {}"#;
+    let dir = compile_edit("orphan", ("link.ack_at = None;", hang), STEPPER);
+    let path = dir.join("fifo");
+    run_command(0, Command::new("mkfifo").arg(&path));
+
+    let mut command = testbed_beside(&dir, "trace --bin star");
+    let mut testbed = command.env("FIFO", &path).spawn().unwrap();
+    let fifo = fs::File::open(path).unwrap();
+    testbed.kill().unwrap();
+    testbed.wait().unwrap();
+
+    let (sender, ended) = std::sync::mpsc::channel();
+    std::thread::spawn(move || sender.send(std::io::read_to_string(fifo).is_ok()));
+    assert_eq!(
+        ended.recv_timeout(std::time::Duration::from_secs(10)),
+        Ok(true)
+    );
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn five_hundred_stars_run_under_a_macs_soft_limit() {
+    let dir = empty_dir("many-stars");
+    let args = "workload broadcast --virtual --bin star --node-count 500 --time-limit 1 --rate 10";
+    run_command(0, testbed_with_ulimit(&dir, "-Sn 256", args));
+
+    let stderr = run_command(1, testbed_with_ulimit(&dir, "-n 256", args)).stderr;
+    stderr.assert_contains("a run of 500 nodes needs 2516 open files");
+}
+
+#[test]
+fn a_broken_installation_is_no_verdict_on_the_star() {
+    let dir = empty_dir("no-stepper");
+    for reason in ["it is missing", "it is from another version"] {
+        for args in [
+            "trace --bin star",
+            "efficient --virtual",
+            "challenges 3a --virtual --bin star",
+            "torture -w broadcast --bin star",
+        ] {
+            let stderr = run_command(2, testbed_beside(&dir, args)).stderr;
+            stderr
+                .unwrapped()
+                .assert_contains(&format!("/star-stepper: {reason}"));
+        }
+        write_program(
+            &dir.join("star-stepper"),
+            "#!/bin/sh\necho star-stepper 1 >&0\n",
+        );
+    }
+}
