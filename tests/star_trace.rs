@@ -116,9 +116,8 @@ fn simultaneous_events_follow_the_order_in_which_a_node_acted() {
     let story = "nodes 3\n0 broadcast n1 11\n0 broadcast n1 12\n0 kill n1\n0 start n1\n\
                  500 broadcast n1 13\n";
     narrate(0, "kill", story).assert_contains_all(&[
-        "0.000 s n1 sends n0 [11] at offset 0, ack 0\n\
-         0.000 s a client sends n1 the value 12; n1 replies ok\n\
-         0.000 s n1 sends n0 [11 12] at offset 0, ack 0 (11 awaits an ack)\n\
+        "0.000 s a client sends n1 the value 12; n1 replies ok\n\
+         0.000 s n1 sends n0 [11 12] at offset 0, ack 0\n\
          0.000 s KILL",
         "0.500 s n1 sends n0 [13] at offset 0, ack 0\n",
     ]);

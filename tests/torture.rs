@@ -32,12 +32,8 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
     let dir = empty_dir("flood");
     let output = run(1, &dir, "torture -w broadcast --bin flood");
     verdict(&output).assert_starts_with("FAIL: in 'away' (partition), ");
-    verdict(&output).assert_ends_with("in 8 of 8 replays.");
-    let lines = output.lines().count();
-    assert!(
-        lines < 24,
-        "expected under 24 lines, got {lines}:\n{output}"
-    );
+    verdict(&output).assert_contains("in 8 of 8 replays. rerun: ");
+    text::assert_verdict_in_view(&output, 50);
     let (before_replays, _) = output.split_once("Replaying").unwrap();
     before_replays.assert_contains_all(&["'away' failed: ", "rerun: "]);
 

@@ -95,7 +95,7 @@ pub fn check_lost_values(page: &mut Page) {
              const {message} = hubcast.state;
              dropped += message >= 0 && hubcast.itemsOf(message).includes(item) && hubcast.fates[message] > 1;
            }
-           return texts.length > 3 && dropped > 0 && /never retransmitted/.test(texts.at(-1)) || [texts, dropped];
+           return texts.length > 3 && dropped > 0 && /not been retransmitted/.test(texts.at(-1)) || [texts, dropped];
          })()",
     );
     page.save_full_page("lost");

@@ -41,3 +41,26 @@ pub trait Text: AsRef<str> {
 }
 
 impl<T: AsRef<str> + ?Sized> Text for T {}
+
+/// Checks that a failure's last verdict is within 24 lines of the prompt in a terminal of 80 columns,
+/// and that the whole takes at most `max_lines`.
+#[track_caller]
+pub fn assert_verdict_in_view(screen: &str, max_lines: usize) {
+    let height = |line: &str| line.chars().count().div_ceil(80).max(1);
+    let is_verdict = |line: &&str| {
+        ["FAIL: ", "INCONCLUSIVE: ", "LATE: ", "SLOW: ", "PASS: "]
+            .iter()
+            .any(|it| line.starts_with(it))
+    };
+    let after: usize = screen
+        .lines()
+        .rev()
+        .take_while(|it| !is_verdict(it))
+        .map(height)
+        .sum();
+    let all: usize = screen.lines().map(height).sum();
+    assert!(
+        after < all.min(23) && all <= max_lines,
+        "{all} lines, {after} after the verdict:\n{screen}"
+    );
+}

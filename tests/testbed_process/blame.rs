@@ -62,11 +62,7 @@ fn a_challenge_names_the_lock_that_is_never_released() {
     };
     let args = format!("challenges 3a --bin {node}");
     let stdout = expect_waits("missing-unlock", &args, &[("Mutex.Lock", "read locks")]);
-    let lines = stdout.lines().count();
-    assert!(
-        lines < 24,
-        "expected under 24 lines, got {lines}:\n{stdout}"
-    );
+    text::assert_verdict_in_view(&stdout, 50);
 }
 
 #[test]
@@ -82,11 +78,7 @@ fn torture_names_the_full_channel_behind_a_wrapper_script() {
     ];
     let args = format!("torture -w broadcast --bin {wrapper}");
     let stdout = expect_waits("full-channel", &args, &waits);
-    let lines = stdout.lines().count();
-    assert!(
-        lines < 24,
-        "expected under 24 lines, got {lines}:\n{stdout}"
-    );
+    text::assert_verdict_in_view(&stdout, 50);
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn check_partition(name: &str, edit: (&str, &str), status: i32, expected: &str) 
     for seed in full_or_reduced(1..=20, 1..=2) {
         let args = format!("partition --virtual --bin star --seed {seed}");
         let stdout = run_command(status, testbed_beside(&dir, &args)).stdout;
-        stdout.assert_contains(expected);
+        stdout.unwrapped().assert_contains(expected);
     }
 }
 
@@ -66,7 +66,13 @@ fn partition_fails_a_star_that_never_retransmits() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_without_deadlines() {
-    assert_partition_fails("no-deadlines", (".min()", ".min().filter(|_| false)"));
+    let edit = (".min()", ".min().filter(|_| false)");
+    check_partition(
+        "no-deadlines",
+        edit,
+        1,
+        "until the final reads, and only then sent it",
+    );
 }
 
 #[test]

@@ -74,7 +74,7 @@ fn a_failure_quotes_a_log_in_any_language_unless_it_is_routine() {
         let args = ECHO.replace("my.sh", &node);
         let stdout = run_command(1, testbed(&empty_dir(name), &args)).stdout;
 
-        assert!(stdout.lines().count() < 24, "over one screen:\n{stdout}");
+        text::assert_verdict_in_view(&stdout, 50);
         stdout
     };
 
@@ -90,13 +90,13 @@ fn a_failure_quotes_a_log_in_any_language_unless_it_is_routine() {
 }
 
 #[test]
-fn a_crash_fits_one_screen_with_the_last_message() {
+fn a_long_crash_log_is_bounded_and_has_the_last_message() {
     let script = "read line; seq -f '%0180g' 30 >&2; exit 1";
     let text = fail_with_script(&empty_dir("long-crash"), script, ECHO);
     text.assert_contains("the last message sent to it was {");
 
     let height: usize = text.lines().map(|line| line.len().div_ceil(80)).sum();
-    assert!(height <= 21, "over one screen:\n{text}");
+    assert!(height <= 45, "too long:\n{text}");
 }
 
 #[test]

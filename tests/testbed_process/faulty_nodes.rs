@@ -112,7 +112,7 @@ fn an_unfinished_line_is_shown_if_the_node_then_waits_or_exits() {
     } else {
         silent
     };
-    let final_read = "n0 did not reply to its final read within 5 s; it wrote 12 bytes with no \
+    let final_read = "requests to n0 timed out; it wrote 12 bytes with no \
                       trailing newline: {\"src\":\"n0\",";
     let stops = shell_node(
         r#"*'"topology"'*) body='"type":"topology_ok"' ;;

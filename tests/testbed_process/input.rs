@@ -33,7 +33,7 @@ fn a_node_that_waits_in_its_read_loop_is_said_to_have_stopped() {
         "FAIL: n0 stopped reading stdin at ",
         "after it sent read to seq-kv; seq-kv's reply is among ",
     ]);
-    assert!(stdout.lines().count() < 24, "too long:\n{stdout}");
+    text::assert_verdict_in_view(&stdout, 50);
 }
 
 #[test]

@@ -13,7 +13,7 @@ fn warns_about_old_journals_before_a_run_and_after_a_failure() {
     stdout.assert_contains("run 2 of 2");
     let (first, second) = stdout.split_once("run 2 of 2").unwrap();
     second.assert_contains("FAIL");
-    let (before, after) = second.split_once("FAIL").unwrap();
+    let (before, after) = second.split_once("messages per operation").unwrap();
     first.assert_lacks(WARNING);
     before.assert_contains(WARNING);
     after.assert_contains(WARNING);

@@ -73,7 +73,7 @@ fn a_program_is_known_by_its_path_and_arguments() {
 }
 
 #[test]
-fn a_full_screen_leaves_room_for_the_previous_run() {
+fn the_previous_run_leaves_a_failures_screen_unchanged() {
     let dir = empty_dir("previous-full");
     let args = "partition --virtual --bin flood --time-limit 3 --rate 20";
     let [first, second] = [(); 2].map(|()| run_command(1, testbed(&dir, args)));
@@ -81,6 +81,6 @@ fn a_full_screen_leaves_room_for_the_previous_run() {
 
     let screen = second.stderr + &second.stdout;
     screen.assert_contains_all(&["previous run: ", "\nmore:   --verbose "]);
-    let height: usize = screen.lines().map(|it| it.len().div_ceil(80).max(1)).sum();
-    assert!(height < 24, "over one screen:\n{screen}");
+    screen.assert_contains("a partition drops");
+    text::assert_verdict_in_view(&screen, 50);
 }

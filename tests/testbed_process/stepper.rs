@@ -139,7 +139,7 @@ fn five_hundred_stars_run_under_a_macs_soft_limit() {
 #[test]
 fn a_broken_installation_is_no_verdict_on_the_star() {
     let dir = empty_dir("no-stepper");
-    for reason in ["it is missing", "it is from another version"] {
+    for reason in ["No such file", "it is from another version"] {
         for args in [
             "trace --bin star",
             "efficient --virtual",

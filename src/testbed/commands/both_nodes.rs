@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::child::{Assignment, Child, Summary, notes_width};
+use super::child::{Assignment, Child, Summary, merge_screens, notes_width};
 use super::{check_for_signal, job, note_other_source, open_run_dir, own_program, print};
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
@@ -13,13 +13,9 @@ use crate::report::summary::{Layout, settings};
 use crate::run::options::{Job, Options};
 use crate::run::result::Outcome;
 use crate::support::failure::Failure;
-use crate::support::screen::{self, Part, Rank};
 
 /// The options that reproduce the star's run. They hold it to hubcast's rules.
 const STAR_OPTIONS: [&str; 5] = ["--bin", "star", "--strict", "--accidents", "no"];
-
-/// The lines of the headline, with the blank one after it.
-const HEADLINE_LINES: usize = 2;
 
 /// Whether this command line measures both nodes.
 pub fn applies_to(options: &Options) -> bool {
@@ -125,42 +121,35 @@ impl Node {
     }
 }
 
-/// The table, each node's counts and evidence, the verdict, and where the files are. It fits one
-/// screen, unless the layout is verbose.
+/// The table, each node's counts, the evidence, the verdict, and where the files are.
 fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layout) -> String {
-    let mut parts = vec![
-        Rank::Verdict.of(hubcast.metrics_table(Some(&star.column), layout)),
-        Rank::Detail.of(hubcast.recovery_rows(&star.column, layout)),
-    ];
-
     let own = Summary::completed(hubcast, notes_width("hubcast"));
     let nodes = [
         Node::new("hubcast", own, dirs[0]),
         Node::new("star", star, dirs[1]),
     ];
-    parts.push(Rank::Verdict.of(end_table(&nodes, layout)));
-    parts.push(Rank::Aside.of(describe_counts(&nodes, layout)));
+    let worst = nodes[0].summary.outcome.max(nodes[1].summary.outcome);
 
-    if nodes
-        .iter()
-        .all(|node| node.summary.outcome == Outcome::Pass)
-    {
-        parts.extend(describe_success(&nodes, layout));
-    } else {
-        parts.extend(describe_failure(&nodes, layout));
+    let total = layout.labeled(
+        worst.style(),
+        worst.label(),
+        &describe_outcomes(&nodes, worst),
+    );
+    let runs = nodes.each_ref().map(|node| (node.name, &node.summary));
+    let mut screen = merge_screens(&runs, total, layout.is_verbose);
+
+    let star = &nodes[1].summary.column;
+    screen.figures = hubcast.metrics_table(Some(star), layout);
+    if worst == Outcome::Pass || layout.is_verbose {
+        screen.figures += &hubcast.recovery_rows(star, layout);
     }
+    screen.figures += &(end_table(&nodes, layout) + &describe_counts(&nodes, layout));
 
-    parts.push(screen::suggest_verbose());
     let reports = nodes.iter().flat_map(|node| &node.report);
     for (label, path) in ["report:", ""].iter().zip(reports) {
-        parts.push(Rank::Verdict.of(format!("{label:7} {}\n", path.display())));
+        screen.paths += &format!("{label:7} {}\n", path.display());
     }
-
-    if layout.is_verbose {
-        screen::join_all(&parts)
-    } else {
-        screen::fit(&parts, HEADLINE_LINES)
-    }
+    screen.to_string()
 }
 
 /// The blank line after the table. A warning about stalls takes its place, so that it always fits.
@@ -187,40 +176,16 @@ fn describe_counts(nodes: &[Node], layout: Layout) -> String {
     if layout.is_verbose { text } else { text + "\n" }
 }
 
-/// Any warnings, then the verdict. Its first line is that of a run of hubcast alone.
-fn describe_success(nodes: &[Node; 2], layout: Layout) -> Vec<Part> {
+/// The verdict's sentence. If both nodes pass, its first line is that of a run of hubcast alone.
+fn describe_outcomes(nodes: &[Node; 2], worst: Outcome) -> String {
     let [of_hubcast, of_star] = nodes.each_ref().map(|node| &node.summary.column.verdict);
-    let about_star = if of_hubcast == of_star {
-        "this holds for both nodes".into()
+    if worst != Outcome::Pass {
+        nodes.each_ref().map(Node::describe_outcome).join(", ")
+    } else if of_hubcast == of_star {
+        format!("{of_hubcast}\nthis holds for both nodes")
     } else {
-        format!("star: {of_star}")
-    };
-
-    let (style, label) = (Outcome::Pass.style(), Outcome::Pass.label());
-    let verdict = layout.labeled(style, label, &format!("{of_hubcast}\n{about_star}"));
-
-    let warnings = nodes.iter().flat_map(|node| node.summary.notes(node.name));
-    let mut parts = Vec::from_iter(warnings.map(|part| Rank::Cause.of(part.text)));
-    parts.push(Rank::Verdict.of(verdict));
-    parts
-}
-
-/// The worse verdict, then each node's reasons and evidence.
-fn describe_failure(nodes: &[Node; 2], layout: Layout) -> Vec<Part> {
-    let worst = nodes[0].summary.outcome.max(nodes[1].summary.outcome);
-    let outcomes = nodes.each_ref().map(Node::describe_outcome).join(", ");
-
-    let mut parts = vec![Rank::Verdict.of(layout.labeled(worst.style(), worst.label(), &outcomes))];
-    for Node { name, summary, .. } in nodes {
-        // The node with the worse outcome gets the room first.
-        for mut part in summary.notes(name).chain(summary.evidence()) {
-            if summary.outcome != worst && part.rank != Rank::Verdict {
-                part.rank = part.rank.max(Rank::Aside);
-            }
-            parts.push(part);
-        }
+        format!("{of_hubcast}\nstar: {of_star}")
     }
-    parts
 }
 
 #[cfg(test)]
@@ -312,22 +277,8 @@ mod tests {
         idle.assert_lacks("stalled");
         for text in [show(300, 20), show(20, 300), show(300, 300)] {
             assert_eq!(text.matches("stalled").count(), 1, "in:\n{text}");
-            assert_eq!(screen::height(&text), screen::height(&idle));
+            assert_eq!(text.lines().count(), idle.lines().count());
         }
-    }
-
-    #[test]
-    fn a_full_screen_keeps_the_stars_reasons_and_suggests_verbose() {
-        let options = run_options("efficient --virtual");
-        let mut counts = Counts::default();
-        counts.problems.add("a problem".into());
-        let run = ExplainedRun::from(RunResult::new(&options, counts, Verdict::default()));
-        let mut star = Summary::completed(&run, notes_width("star"));
-        star.brief.evidence = vec![Rank::Cause.of("evidence\n"); 30];
-
-        let text = report(&run, star, [Path::new("none"); 2], Layout::for_terminal());
-        text.assert_contains_all(&["\nstar: FAIL: a problem\n", "\nmore:   --verbose "]);
-        assert_eq!(screen::height(&text) + HEADLINE_LINES, screen::LINES);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::story_ending::Ending;
-use super::{check_for_signal, print, print_abort, print_error, programs_on_path};
+use super::{check_for_signal, print, print_error, programs_on_path};
 use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use crate::explain::ExplainedRun;
 use crate::nodes::processes::{Processes, build_hint};
@@ -23,14 +23,13 @@ use crate::report::maelstrom::{INVALID, announce_results, last_line};
 use crate::report::recount::recount;
 use crate::report::store::entry::{Entry, Status};
 use crate::report::store::{RunDir, previous, timestamp};
-use crate::report::summary::{Layout, settings};
+use crate::report::summary::{Layout, Screen, settings};
 use crate::report::{self, page};
 use crate::run::options::{Job, OPTIONS, Options};
 use crate::run::result::{Outcome, Ranking};
 use crate::run::{ProgressLine, run, run_virtual};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
-use crate::support::screen;
 use crate::support::terminal::strip_controls;
 
 /// The permission bits that let a file's owner, its group or others execute it.
@@ -121,10 +120,17 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     }
 
     let is_success = result.exits_successfully();
-    let has_next_run = is_success && !is_last;
-    print_report(&result, &dir.path, layout, has_next_run)?;
+    let mut screen = report(&result, &dir.path, layout);
     if !is_success {
-        print(&journal_warning);
+        screen.problems += &journal_warning;
+    }
+
+    print_comparison(&result, &dir.path)?;
+    if is_success && !is_last {
+        // The next run is about to repoint `store/latest`, so the paths must stay in full.
+        print(&screen.to_string());
+    } else {
+        print(&shorten_paths(&screen.to_string(), &dir.path));
     }
     if options.job == Job::Test {
         print_maelstrom_ending(options, &result, &dir.path)?;
@@ -140,25 +146,6 @@ fn print_previous_run(options: &Options, program: Option<&Path>) {
     {
         let _ = io::stderr().write_all(line.as_bytes());
     }
-}
-
-/// Prints the report of the run in `dir`, after the comparison with the star if there is one.
-fn print_report(
-    result: &ExplainedRun,
-    dir: &Path,
-    layout: Layout,
-    has_next_run: bool,
-) -> Result<(), Failure> {
-    print_comparison(result, dir)?;
-
-    let text = report(result, dir, layout);
-    if has_next_run {
-        // The next run is about to repoint `store/latest`, so the paths must stay in full.
-        print(&text);
-    } else {
-        print(&shorten_paths(&text, dir));
-    }
-    Ok(())
 }
 
 /// Prints the [comparison] with the star, if the run in `dir` has one.
@@ -250,8 +237,8 @@ fn describe_old_journals(options: &Options) -> Option<String> {
     ))
 }
 
-/// Reports a run that a node aborted, for example by exiting. Prints a verdict such as "FAIL: n0
-/// aborted the run", the details and `warning`. Returns `false`, since the run did not succeed.
+/// Reports a run that a node aborted, for example by exiting. Prints the details, `warning` and a
+/// verdict such as "FAIL: n0 aborted the run". Returns `false`, since the run did not succeed.
 ///
 /// # Errors
 ///
@@ -271,29 +258,34 @@ pub fn report_abort(
     let summary = format!("{} aborted {run_name}", options.node_ids()[node]);
     let outcome = Ranking::of_abort(&failure).outcome();
     let verdict = layout.labeled(outcome.style(), outcome.label(), &summary);
-    let details = shorten_paths(&failure.text, dir);
-    let mut ending = warning.to_owned();
+    print_abort(&failure, warning, verdict, dir);
     if options.job == Job::Test {
         // Scripts look for Maelstrom's verdict on the last line.
-        ending += &format!("\n{INVALID}\n");
+        print(&format!("\n{INVALID}\n"));
     }
-
-    print(&verdict);
-    if layout.is_verbose {
-        print_error(&details);
-    } else {
-        // Shorten the details so that the run's whole output fits on one screen. The headline was
-        // printed before the run, and is only needed here for its height.
-        let headline = settings::headline(options, layout);
-        let used_lines = screen::height(&(headline + &verdict + &ending));
-        print_abort(&details, used_lines + previous::reserved_lines(options));
-    }
-    print(&ending);
     Ok(false)
 }
 
+/// Prints the screen of the aborted run in `dir`. Its evidence is an error, and goes to stderr.
+pub fn print_abort(failure: &Failure, warning: &str, verdict: String, dir: &Path) {
+    print_error(&shorten_paths(&failure.text, dir));
+
+    let report = dir.join("report.html");
+    let screen = Screen {
+        problems: warning.into(),
+        verdict,
+        paths: if report.exists() {
+            describe_report(dir)
+        } else {
+            String::new()
+        },
+        ..Screen::default()
+    };
+    print(&shorten_paths(&screen.to_string(), dir));
+}
+
 /// The node that aborted a run. After a signal there is none, since the signal may have ended it.
-fn find_culprit(failure: &Failure) -> Option<usize> {
+pub fn find_culprit(failure: &Failure) -> Option<usize> {
     failure
         .node
         .filter(|_| signals::signal_received().is_none())
@@ -343,13 +335,7 @@ pub fn execute(options: &Options, command: &str, dir: &RunDir) -> Result<Explain
     let linked = dir.link_report(None);
 
     // The run's own failure matters more than a failure to list it.
-    let result = result.map_err(|failure| match failure.node {
-        Some(_) if dir.path.join("report.html").exists() => Failure {
-            text: format!("{failure}\nreport: {}", report_path(&dir.path)),
-            ..failure
-        },
-        _ => failure,
-    })?;
+    let result = result?;
 
     // A signal during the analysis ends the command, but the run keeps its verdict.
     check_for_signal()?;
@@ -443,7 +429,7 @@ fn run_on_testbed(
 pub fn write_maelstroms_files(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
     let text = match result.options.rules.story {
         Some(_) => strip_controls(&Ending::of(result).text()),
-        None => report(result, dir, Layout::FILE),
+        None => report(result, dir, Layout::FILE).to_string(),
     };
     report::maelstrom::write(result, &text, dir).map_err(Failure::cannot_write)
 }
@@ -521,19 +507,22 @@ pub fn start_nodes(options: &Options, program: &Path, dir: &Path) -> Result<Proc
     Processes::start(&ids, program, args, dir, options.output.log_stderr)
 }
 
-/// The report, followed by where to find the run's files.
-fn report(result: &ExplainedRun, dir: &Path, layout: Layout) -> String {
-    let text = result.report(layout);
-    if result.options.maelstrom {
-        let store = dir.display();
-        format!("{text}Maelstrom's own files: {store}/store/latest/\n")
+/// The report, with the path of the run's files.
+fn report(result: &ExplainedRun, dir: &Path, layout: Layout) -> Screen {
+    let paths = if result.options.maelstrom {
+        format!("Maelstrom's own files: {}/store/latest/\n", dir.display())
     } else {
-        format!("{text}report: {}\n", report_path(dir))
+        describe_report(dir)
+    };
+    Screen {
+        paths,
+        ..result.screen(layout)
     }
 }
 
-fn report_path(dir: &Path) -> String {
-    dir.join("report.html").display().to_string()
+/// The line that names the report of the run in `dir`.
+pub fn describe_report(dir: &Path) -> String {
+    format!("report: {}\n", dir.join("report.html").display())
 }
 
 fn run_on_maelstrom(

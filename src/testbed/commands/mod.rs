@@ -44,7 +44,7 @@ use crate::support::failure::Failure;
 pub use crate::support::terminal::print;
 use crate::support::terminal::{clear_progress, is_interactive};
 use crate::support::words::join;
-pub use stderr::{print_abort, print_error};
+pub use stderr::print_error;
 
 /// The path of `hubcast`, which is next to the testbed.
 pub fn own_program() -> Result<PathBuf, Failure> {

@@ -2,9 +2,8 @@
 
 use std::io::{self, IsTerminal, Write};
 
-use crate::report::summary::{Brief, Layout};
+use crate::report::summary::Layout;
 use crate::support::args::caller;
-use crate::support::screen::{self, MAX_SENTENCE, Rank};
 use crate::support::terminal;
 
 /// Words that start a command the user may want to copy, in addition to the testbed's own name.
@@ -20,23 +19,6 @@ pub fn print_error(text: &str) {
         text = wrap_for_terminal(&text);
     }
     let _ = io::stderr().write_all(text.as_bytes());
-}
-
-/// Like [`print_error`] for the report of a run that a node aborted, but shortened so that it fits
-/// on one screen with `used` other lines.
-pub fn print_abort(text: &str, used: usize) {
-    let text = add_prefix(text);
-    let (reason, mut parts) = Brief::split_report(&text, |lines| format!("{lines}\n"));
-    parts.insert(0, Rank::Verdict.of(format!("{reason}\n")));
-
-    for part in &mut parts {
-        // A single line can only be shortened once it is wrapped.
-        let is_too_long = part.rank != Rank::Rows && screen::height(&part.text) > MAX_SENTENCE;
-        if io::stderr().is_terminal() || is_too_long {
-            part.text = wrap_for_terminal(&part.text);
-        }
-    }
-    let _ = io::stderr().write_all(screen::fit(&parts, used).as_bytes());
 }
 
 fn add_prefix(text: &str) -> String {

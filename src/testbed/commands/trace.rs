@@ -24,7 +24,7 @@ use crate::nodes::program::Program;
 use crate::recording::reader::Files;
 use crate::report::store::RunDir;
 use crate::report::store::entry::{Entry, Status};
-use crate::report::summary::Layout;
+use crate::report::summary::{Layout, Screen};
 use crate::story::{Action, Story, Subject, WORKLOADS};
 use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
@@ -103,8 +103,8 @@ impl Trace {
 
 /// A story that has run to its end.
 struct Played {
-    /// What to print about it.
-    text: String,
+    /// What to print before its verdict.
+    evidence: String,
     result: ExplainedRun,
 }
 
@@ -137,11 +137,22 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
         Err(failure) => job::status_after_failure(failure),
     };
     let recorded = dir.set_status(None, status);
-    let Played { text, result } = played?;
+    let Played { evidence, result } = match played {
+        Err(failure) if job::find_culprit(&failure).is_some() => {
+            job::print_abort(&failure, "", Ending::of_abort(&failure).text(), &dir.path);
+            return Ok(false);
+        }
+        played => played?,
+    };
     recorded?;
 
-    let report = dir.path.join("report.html");
-    print(&format!("{text}report: {}\n", report.display()));
+    let screen = Screen {
+        evidence,
+        verdict: Ending::of(&result).text(),
+        paths: job::describe_report(&dir.path),
+        ..Screen::default()
+    };
+    print(&screen.to_string());
 
     // Given no file, `trace` runs a built-in story. If the latest run failed, the user may have
     // meant to trace that run instead.
@@ -164,8 +175,7 @@ fn suggest_failed_run() {
     ));
 }
 
-/// Runs a story against hubcast and writes its report. The text is the transcript, followed by the
-/// verdict.
+/// Runs a story against hubcast and writes its report. The evidence is the transcript.
 fn transcribe(story: &Story, source: Source<'_>, dir: &RunDir) -> Result<Played, Failure> {
     let entry = Entry::new(&source.trace_command(None), None);
     let (transcript, result) = transcript::run_story(story, &dir.path)?;
@@ -187,14 +197,13 @@ fn transcribe(story: &Story, source: Source<'_>, dir: &RunDir) -> Result<Played,
     )?;
 
     Ok(Played {
-        text: transcript.text + &ending.text(),
+        evidence: transcript.text,
         result,
     })
 }
 
 /// Runs a story on any node program (`None` for hubcast), and writes the report to `dir`. Returns
-/// the outcome and the text to print: an [`Account`] of what happened, then warnings and the
-/// verdict. `source` says where the story came from.
+/// the outcome and an [`Account`] of what happened. `source` says where the story came from.
 fn run_with_program(
     story: &Story,
     program: Option<&Program>,
@@ -235,7 +244,7 @@ fn run_with_program(
         layout: Layout::for_stdout(&options),
     };
     Ok(Played {
-        text: account.text() + &ending.text(),
+        evidence: account.text(),
         result,
     })
 }
@@ -259,8 +268,6 @@ fn report_abort(
 
     let sentences = transcript.unwrap_or_default().sentences;
     let ending = Ending::of_abort(failure);
-    print(&ending.text());
-
     let notes = Notes {
         trouble: failure.text.clone(),
         ..ending.notes()

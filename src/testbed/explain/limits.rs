@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::ExplainedRun;
 use super::causes::{TypicalJourney, Values};
 use crate::nodes::cpu::CpuUsage;
-use crate::run::result::{Check, Limits, Metric, Source, deciding};
+use crate::run::result::{Check, Limits, Metric, Outcome, Source, deciding};
 use crate::support::words::{duration, list, plural};
 use crate::workloads::StableItem;
 
@@ -33,11 +33,29 @@ impl ExplainedRun {
         checks.collect()
     }
 
-    /// The check that a high latency is explained for: the median's, or else a maximum's.
-    fn find_missed_latency(&self) -> Option<Check> {
-        let checks = self.missed_checks().into_iter();
-        let latencies = checks.filter(|check| check.metric != Metric::Messages);
-        latencies.min_by_key(|check| check.metric != Metric::Median)
+    /// The checks that a high latency is explained for: the median's, and a maximum's if that alone
+    /// misses some challenge.
+    fn find_missed_latencies(&self) -> Vec<Check> {
+        let mut checks = self.missed_checks();
+        checks.retain(|check| check.metric != Metric::Messages);
+        let Some(&median) = checks.iter().find(|check| check.metric == Metric::Median) else {
+            checks.truncate(1);
+            return checks;
+        };
+
+        let maximum = deciding(&self.options)
+            .iter()
+            .filter(|limits| median.measured < limits.median as f64)
+            .flat_map(|limits| self.check_limits(&[*limits]))
+            .find(|check| check.metric == Metric::Maximum && check.outcome != Outcome::Pass);
+        [median].into_iter().chain(maximum).collect()
+    }
+
+    /// Whether the [`late_value`](Self::late_value) is one of the slowest, and not a typical one.
+    pub fn is_maximum_explained(&self) -> bool {
+        self.find_missed_latencies()
+            .iter()
+            .any(|it| it.metric == Metric::Maximum)
     }
 
     /// The values that stand for a missed latency: all of them if the median is over its limit, and
@@ -51,22 +69,23 @@ impl ExplainedRun {
     }
 
     /// Sets the [`missed_limits`](Self::missed_limits): one paragraph for too many messages and one
-    /// for a high latency, as far as they apply.
+    /// for each high latency, as far as they apply.
     pub(super) fn explain_limits(&mut self, values: &Values<'_>) {
         let checks = self.missed_checks();
         let has_too_many = checks.iter().any(|it| it.metric == Metric::Messages);
         let breakdown = self.breakdown.as_ref().filter(|_| has_too_many);
         let mut paragraphs = Vec::from_iter(breakdown.map(ToString::to_string));
 
-        let latency = self.find_missed_latency();
-        if let Some(check) = latency {
+        let latencies = self.find_missed_latencies();
+        for &check in &latencies {
             let journey = values.find_typical_journey(&self.list_late_values(check));
             paragraphs.push(self.explain_latency(values, journey, check));
             self.late_value = journey.map(|journey| journey.example);
         }
+        paragraphs.dedup();
 
         // The topology is no reason for too many messages, unless it offers several routes.
-        let may_matter = latency.is_some() || breakdown.is_some_and(|it| it.has_detours());
+        let may_matter = !latencies.is_empty() || breakdown.is_some_and(|it| it.has_detours());
         if let Some(last) = paragraphs.last_mut()
             && may_matter
             && self.uses_suggested_topology(values)
@@ -111,7 +130,12 @@ impl ExplainedRun {
             sentences.push("Busy CPUs lengthened both times".into());
         }
         sentences.extend(self.blame_hops(&journey, check.metric));
-        sentences.extend(describe_reads(&journey).filter(|_| !is_short_of_cpu));
+        if journey.read_lag >= MIN_DELAY && !is_short_of_cpu {
+            let lag = duration(journey.read_lag);
+            sentences.push(format!(
+                "Reads went on missing it for {lag} after it had arrived"
+            ));
+        }
         sentences.join(". ")
     }
 
@@ -176,18 +200,4 @@ impl ExplainedRun {
         let share = used.len() as f64 / suggested.len() as f64;
         self.options.nodes.bin.is_some() && used.is_subset(&suggested) && share >= MIN_LINKS_USED
     }
-}
-
-/// Says why the stable latency differs from the trip, if it does.
-fn describe_reads(journey: &TypicalJourney) -> Option<String> {
-    if journey.read_lag >= MIN_DELAY {
-        let lag = duration(journey.read_lag);
-        return Some(format!(
-            "Reads went on missing it for {lag} after it had arrived"
-        ));
-    }
-
-    let is_shorter = journey.stable_latency + MIN_DELAY <= journey.trip;
-    let text = "Stable latency ends sooner, at the last read that misses it";
-    is_shorter.then(|| text.into())
 }

@@ -51,7 +51,13 @@ impl ExplainedRun {
             self.diagnoses()
                 .map(read)
                 .filter(|log| log.excerpt.variety() > 0)
-                .min_by_key(|log| Reverse((log.excerpt.has_complaint(), log.excerpt.variety())))
+                .min_by_key(|Log { excerpt, .. }| {
+                    Reverse((
+                        excerpt.has_crash(),
+                        excerpt.has_complaint(),
+                        excerpt.variety(),
+                    ))
+                })
         };
         self.log.get_or_init(find).as_ref()
     }

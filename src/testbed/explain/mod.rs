@@ -24,9 +24,8 @@ use std::sync::{Arc, OnceLock};
 use hubcast::time::Instant;
 
 use crate::recording::reader::{Files, Recorded};
-use crate::run::options::Job;
 use crate::run::result::{Check, Finding, Metric, Outcome, RunResult, Validity, compared};
-use crate::support::{args::caller, screen};
+use crate::support::args::caller;
 use crate::workloads::{FindingKind, Role, Rule, entry};
 use causes::retransmissions::count_caused_by_stalls;
 use causes::{Carriers, Cause, MessageBreakdown, Values};
@@ -241,9 +240,7 @@ impl ExplainedRun {
     fn index_recording<'a>(&self, files: &'a Files) -> Recorded<'a> {
         let mut run = files.parse();
         run.consistency = self.options.consistency();
-        let is_brief =
-            matches!(self.options.job, Job::Challenge(_)) || !self.options.output.verbose;
-        run.timeline_lines = is_brief.then_some(screen::TIMELINE_LINES);
+        run.has_brief_timelines = !self.options.output.verbose;
         run
     }
 

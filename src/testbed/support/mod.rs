@@ -5,6 +5,5 @@ pub mod failure;
 pub mod html;
 pub mod ids;
 pub mod rng;
-pub mod screen;
 pub mod terminal;
 pub mod words;

@@ -26,7 +26,6 @@ use crate::report::summary::Layout;
 use crate::run::options::{Job, Options};
 use crate::run::result::Outcome::{self, Fail, Inconclusive, Pass};
 use crate::run::result::{Counts, Finding, KindCounts, RunResult, Timeout};
-use crate::support::screen;
 use crate::test_text::Text;
 use crate::torture::stories::for_workload;
 use crate::workloads::FindingKind::{self, *};
@@ -182,7 +181,7 @@ fn show(result: &ExplainedRun) -> String {
     let headline =
         crate::report::summary::settings::headline(&result.options, Layout::for_terminal());
     let whole = format!("{headline}{text}report: report.html\n");
-    assert!(screen::height(&whole) < 24, "too long:\n{whole}");
+    crate::test_text::assert_verdict_in_view(&whole, 50);
     text
 }
 

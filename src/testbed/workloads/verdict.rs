@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::broadcast::element::Element;
@@ -71,6 +72,8 @@ pub struct Verdict {
     pub problems: Problems,
     /// Checks that hit a limit and gave up, one sentence each. Any entry makes the run invalid.
     pub undecided: Vec<String>,
+    /// For each `echo` that did not come back, what was sent and what the client got.
+    pub wrong_echoes: Vec<[Json<'static>; 2]>,
     /// Only set for counters.
     pub sums: Option<PossibleSums>,
     /// A short counterexample for each key that is not linearizable.

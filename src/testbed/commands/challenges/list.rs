@@ -119,6 +119,7 @@ impl Challenge {
             .with(&[words(self.args), own_args.clone(), node_args].concat())
             .map_err(|error| Failure::new(error.to_string()))?;
         options.job = Job::Challenge(self.id);
+        options.output.verbose = challenges.verbose;
         options.seed = challenges.seed;
         options.faults.has_decisive_partitions = !options.faults.types.is_empty();
         // `--only` implies the rest.

@@ -1,4 +1,4 @@
-//! The scoreboard: one row per run, then the evidence for a failure, the verdict, and the reasons.
+//! The scoreboard: one row per run, then the evidence for a failure, and the verdict.
 
 use std::path::{Path, PathBuf};
 
@@ -6,25 +6,17 @@ use super::Challenges;
 use super::list::{CHALLENGES, Challenge, numbers};
 use super::schedule::{self, FirstAttempt, Runner};
 use crate::commands::bin_option;
-use crate::commands::child::Summary;
-use crate::report::summary::{Layout, nonzero};
+use crate::commands::child::{Summary, find_featured, merge_screens};
+use crate::report::summary::{Layout, Screen, nonzero};
 use crate::run::options::DEFAULT_SEED;
 use crate::run::result::{Outcome, limits};
 use crate::support::args::caller;
 use crate::support::failure::Failure;
-use crate::support::screen::{self, Part, Rank};
 use crate::support::terminal::{fill, paint};
 use crate::support::words::list;
 
 /// The workloads that `torture` has stories for.
 const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
-
-/// The most lines that the table may take from the screen for a failure. That is enough for 3d and
-/// 3e, with a repeat of each.
-const MAX_TABLE: usize = 11;
-
-/// Up to this many failed challenges, the screen gives the reason for each.
-const MAX_REASONS: usize = 2;
 
 /// Executes the runs of the chosen challenges with `runner`, and prints the scoreboard with
 /// `print`. Returns whether every challenge passed.
@@ -44,10 +36,8 @@ pub fn run(
     all_reports: &Path,
     mut print: impl FnMut(&str),
 ) -> Result<bool, Failure> {
-    // `table` keeps a copy of what is printed, to work out how much of the screen is left.
     let runs = challenges.runnable();
-    let mut table = header_row(&runs);
-    print(&table);
+    print(&header_row(&runs));
 
     let mut results = Vec::new();
     let mut stalled = Vec::new();
@@ -62,7 +52,6 @@ pub fn run(
             stalled.push(format!("attempt 1 of {}", run.id));
         }
         print(&rows);
-        table += &rows;
 
         let report = finish(run, &summary)?;
         results.push(Finished {
@@ -74,22 +63,9 @@ pub fn run(
     };
     schedule::run_all(&runs, challenges.capacity(), runner, add_result)?;
 
-    let warning = warn_about_stalls(&stalled);
-    print(&warning);
-
-    let has_passed = !runs.is_empty() && results.iter().all(Finished::has_passed);
-    if has_passed {
-        print(&describe_success(challenges, &results, all_reports));
-    } else if challenges.verbose {
-        print(&screen::join_all(&describe_failure(challenges, &results)));
-    } else {
-        // A long table may scroll away, since the verdict names the runs again.
-        let height = screen::height(&table);
-        let kept = if height <= MAX_TABLE { height } else { 0 };
-        let used = kept + screen::height(&warning);
-        print(&screen::fit(&describe_failure(challenges, &results), used));
-    }
-    Ok(has_passed)
+    print(&warn_about_stalls(&stalled));
+    print(&compose(challenges, &results, all_reports).to_string());
+    Ok(!runs.is_empty() && results.iter().all(Finished::has_passed))
 }
 
 /// Names the `stalled` runs, whose figures may be distorted. Empty if there are none.
@@ -114,24 +90,6 @@ impl Finished {
     fn has_passed(&self) -> bool {
         self.summary.outcome == Outcome::Pass
     }
-
-    /// The run's evidence and report, under its name if it is one of several runs.
-    fn evidence(&self, run_count: usize) -> Vec<Part> {
-        let name = paint(self.summary.outcome.style(), self.run.id);
-        let mut evidence = Vec::from_iter(self.summary.evidence());
-        if run_count > 1 {
-            evidence.insert(0, Rank::Evidence.of(format!("{name} {}\n", self.run.title)));
-        }
-        if let Some(path) = &self.report {
-            evidence.push(Rank::Verdict.of(format!("report: {}\n", path.display())));
-        }
-        evidence
-    }
-
-    /// The run's warnings or reasons, each prefixed with its ID.
-    fn notes(&self) -> impl Iterator<Item = Part> {
-        self.summary.notes(self.run.id)
-    }
 }
 
 /// The line that counts the challenges, such as "INCONCLUSIVE: 1 of 2 passed, 1 inconclusive". A
@@ -151,143 +109,55 @@ fn describe_total(challenges: &Challenges, results: &[Finished], verdict: Outcom
         (inconclusive as u64, "inconclusive"),
         (challenges.without_program().len() as u64, "left out"),
     ]));
-    format!("\n{label}: {}\n", parts.join(", "))
+    format!("{label}: {}\n", parts.join(", "))
 }
 
-/// Returns what follows the table if every run passed: any warnings, the verdict, what to try next,
-/// and where the reports are.
-fn describe_success(challenges: &Challenges, results: &[Finished], all_reports: &Path) -> String {
+/// What follows the table.
+fn compose(challenges: &Challenges, results: &[Finished], all_reports: &Path) -> Screen {
+    let featured = find_featured(results.iter().map(|it| &it.summary)).map(|index| &results[index]);
+    let worst = featured.map_or(Outcome::Fail, |it| it.summary.outcome);
+    let summaries = Vec::from_iter(results.iter().map(|it| (it.run.id, &it.summary)));
+    let total = describe_total(challenges, results, worst);
+    let mut screen = merge_screens(&summaries, total, challenges.verbose);
+
     let runs = challenges.runnable();
-    let warnings = results.iter().flat_map(Finished::notes);
-    let mut text: String = warnings.map(|part| part.text).collect();
-    text += &(describe_pairs(&runs) + &describe_programs(challenges, &runs));
-    if !text.is_empty() {
-        text.insert(0, '\n');
+    let remarks = describe_pairs(&runs) + &describe_programs(challenges, &runs);
+    screen.figures = if remarks.is_empty() {
+        "\n".into()
+    } else {
+        format!("\n{remarks}\n")
+    };
+
+    let failed = Vec::from_iter(results.iter().filter(|it| !it.has_passed()));
+    for Finished { run, summary, .. } in &failed {
+        if challenges.verbose && !summary.screen.figures.is_empty() {
+            screen.figures += &format!("{} {}\n{}", run.id, run.title, summary.screen.figures);
+        }
     }
 
-    text += &describe_total(challenges, results, Outcome::Pass);
-    let suggestion = suggest_torture(challenges, &runs).or_else(|| suggest_next(challenges, &runs));
-    text += &suggestion.unwrap_or_default();
-
-    let reports: Vec<&PathBuf> = results.iter().flat_map(|it| &it.report).collect();
-    text + &match reports[..] {
-        [] => String::new(),
-        [report] => format!("report: {}\n", report.display()),
-        _ => format!("reports: {}\n", all_reports.display()),
+    screen.commands += &suggest_commands(challenges, &numbers(failed.iter().map(|it| it.run)));
+    if worst == Outcome::Pass && results.iter().flat_map(|it| &it.report).count() > 1 {
+        screen.paths = format!("reports: {}\n", all_reports.display());
+    } else if let Some(path) = featured.and_then(|it| it.report.as_ref()) {
+        screen.paths = format!("report: {}\n", path.display());
     }
+    screen
 }
 
-/// Returns what follows the table if not every run passed, in [ranked](Rank) parts. They end like
-/// this:
-///
-/// ```text
-/// rerun:  ./run.sh challenges 1
-///
-/// FAIL: 13 of 14 passed
-/// 1: FAIL: n0 did not answer
-/// ```
-fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> {
-    let (passed, failed): (Vec<_>, Vec<_>) = results.iter().partition(|it| it.has_passed());
-    let failures = Failures::new(failed);
-    let runs = challenges.runnable();
-
-    let mut parts = vec![Rank::Verdict.of("\n")];
-    parts.extend(passed.iter().flat_map(|result| result.notes()));
-    parts.push(Rank::Verbose.of(describe_pairs(&runs)));
-    parts.push(Rank::Detail.of(describe_programs(challenges, &runs)));
-    parts.extend(failures.evidence(results.len()));
-    parts.push(screen::suggest_verbose());
+/// What to try next, given the numbers of the challenges that `failed`.
+fn suggest_commands(challenges: &Challenges, failed: &[&str]) -> String {
+    let mut passing = challenges.runnable();
+    passing.retain(|run| !failed.contains(&run.number()));
+    let torture = suggest_torture(challenges, &passing);
 
     // If everything failed, the rerun command would just repeat what the user typed.
-    let mut passing = runs;
-    passing.retain(|run| !failures.numbers.contains(&run.number()));
-    if !passing.is_empty() {
-        parts.extend(suggest_torture(challenges, &passing).map(|text| Rank::Detail.of(text)));
-        let command = rerun_command(challenges, &failures.numbers);
-        parts.push(Rank::Verdict.of(format!("rerun:  {command}\n")));
+    if failed.is_empty() || passing.is_empty() {
+        return torture
+            .or_else(|| suggest_next(challenges, &passing))
+            .unwrap_or_default();
     }
-
-    let total = describe_total(challenges, results, failures.worst_outcome());
-    parts.push(Rank::Verdict.of(total));
-    parts.extend(failures.reasons());
-    parts
-}
-
-/// The runs that failed or were inconclusive.
-struct Failures<'a> {
-    results: Vec<&'a Finished>,
-    /// The numbers of their challenges, such as `3d`.
-    numbers: Vec<&'static str>,
-    /// The run whose evidence is shown. The screen has no room for that of a second one.
-    featured: Option<&'static Challenge>,
-}
-
-impl<'a> Failures<'a> {
-    fn new(results: Vec<&'a Finished>) -> Failures<'a> {
-        // Feature the first run that needs its evidence most. An inconclusive run has none, and a
-        // missed limit is explained among the reasons.
-        let featured = results.iter().min_by_key(|result| {
-            let is_inconclusive = result.summary.outcome != Outcome::Fail;
-            (is_inconclusive, result.summary.missed_only_limits)
-        });
-
-        Failures {
-            featured: featured.map(|result| result.run),
-            numbers: numbers(results.iter().map(|result| result.run)),
-            results,
-        }
-    }
-
-    fn is_featured(&self, run: &Challenge) -> bool {
-        self.featured.is_some_and(|featured| featured.id == run.id)
-    }
-
-    fn worst_outcome(&self) -> Outcome {
-        let outcomes = self.results.iter().map(|result| result.summary.outcome);
-        outcomes.max().unwrap_or(Outcome::Fail)
-    }
-
-    /// Every run's evidence. Only `--verbose` shows that of the runs that are not featured.
-    fn evidence(&self, run_count: usize) -> Vec<Part> {
-        let mut parts = Vec::new();
-        for result in &self.results {
-            for mut part in result.evidence(run_count) {
-                if !self.is_featured(result.run) {
-                    part.rank = Rank::Verbose;
-                }
-                parts.push(part);
-            }
-        }
-        parts
-    }
-
-    /// Every run's reasons, each prefixed with its ID.
-    fn reasons(&self) -> Vec<Part> {
-        let mut parts = Vec::new();
-        for result in &self.results {
-            for part in result.notes() {
-                parts.push(self.rank_reason(result.run, part.rank).of(part.text));
-            }
-        }
-        parts
-    }
-
-    /// Lowers the `rank` of one of a run's reasons, so that it does not crowd out the featured run.
-    /// A greater rank is less important.
-    fn rank_reason(&self, run: &Challenge, rank: Rank) -> Rank {
-        if self.is_featured(run) {
-            return rank;
-        }
-
-        // A few failures all keep their main reasons, even if the evidence has to make room.
-        let is_one_of_few = rank <= Rank::Evidence && self.numbers.len() <= MAX_REASONS;
-        let is_featured_challenge = self.featured.is_some_and(|it| it.number() == run.number());
-        if is_one_of_few || is_featured_challenge {
-            rank.max(Rank::Reason)
-        } else {
-            rank.max(Rank::Detail)
-        }
-    }
+    let command = rerun_command(challenges, failed);
+    format!("{}rerun:  {command}\n", torture.unwrap_or_default())
 }
 
 /// If `--bin` is a directory, lists the files tested and the challenges that had no program.

@@ -8,8 +8,7 @@ use crate::explain::ExplainedRun;
 use crate::nodes::stalls::Stall;
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::{Counts, KindCounts, Quantiles, RunResult, Timeout, limits};
-use crate::support::screen::{self, Rank};
-use crate::test_text::Text;
+use crate::test_text::{Text, assert_verdict_in_view};
 use crate::tests::in_scratch_dir;
 use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 use crate::world::topology::Topology;
@@ -86,16 +85,13 @@ fn scoreboard(args: &str, execute: fn(&Options) -> Result<RunResult, Failure>) -
     run_scoreboard(args, execute).0
 }
 
-/// Returns the output of a challenge whose runs all end like this, and checks that it fits 80x24.
+/// Returns the output of a challenge whose runs all end like this, and checks its length.
 pub fn show_as_challenge(number: &str, result: &Result<ExplainedRun, Failure>) -> String {
     let challenges = parse(&format!("{number} --jobs 1"));
     let report = Some("store/latest/3d/report.html");
     let mut summarize = |run: &Challenge| Summary::new(result, notes_width(run.id));
     let (text, _) = print_scoreboard(&challenges, report, &mut summarize);
-    assert!(
-        screen::height(&text) < 24,
-        "expected under 24 lines:\n{text}"
-    );
+    assert_verdict_in_view(&text, 30 + 20 * challenges.runnable().len());
     text
 }
 
@@ -209,10 +205,10 @@ fn the_scoreboard_lists_every_challenge_and_every_failure() {
 }
 
 #[test]
-fn the_reason_comes_last_and_only_failed_challenges_are_rerun() {
+fn only_failed_challenges_are_rerun() {
     let text = scoreboard("--only 3d,1,3e --virtual", result);
     text.assert_contains("\nFAIL: 2 of 3 passed\n");
-    text.assert_ends_with("\n1: FAIL: n0 did not answer\n");
+    text.assert_contains("passed\n1: FAIL: n0 did not answer\n");
     text.assert_contains("\nrerun:  ./run.sh challenges 1 --virtual\n");
     assert!(parse("1 --virtual").chosen().map(|run| run.id).eq(["1"]));
 }
@@ -325,7 +321,7 @@ fn exceeding_a_limit_reports_the_metric_and_the_limit() {
 fn an_invalid_run_still_mentions_a_limit_that_it_misses() {
     let options = CHALLENGES[5].options(&Challenges::default()).unwrap();
     let mut counts = Counts::default();
-    counts.problems.add("a very long problem ".repeat(100));
+    counts.problems.add("a problem".into());
     let invalid = RunResult {
         messages_per_op: Some(56.0),
         ..RunResult::new(&options, counts, Verdict::default())
@@ -335,42 +331,34 @@ fn an_invalid_run_still_mentions_a_limit_that_it_misses() {
 }
 
 #[test]
-fn a_full_screen_keeps_every_reason_before_any_evidence() {
+fn the_first_failure_is_shown_whole_and_every_other_gets_a_sentence() {
+    let evidence = |id| format!("  evidence of {id}\n").repeat(30);
     let show = |args: &str| {
-        let challenges = parse(args);
         let mut summarize = |run: &Challenge| {
-            let options = run.options(&challenges).unwrap();
-            let mut result = ExplainedRun::from(with_messages(35.0, &options).unwrap());
-            if limits(&options).is_empty() {
-                let mut counts = Counts::default();
-                counts.problems.add("a value was lost".into());
-                result = RunResult::new(&options, counts, Verdict::default()).into();
-            } else {
-                result.missed_limits = vec![format!("where {}'s messages went\n.\n.", run.id)];
-            }
-
-            let mut summary = Summary::completed(&result, notes_width(run.id));
-            summary.brief.evidence = vec![Rank::Cause.of("evidence\n".repeat(7))];
-            summary
+            let failure = Failure::of(
+                0,
+                format!("n0 died\n{}", evidence(run.id).replace("  ", "")),
+            );
+            Summary::new(&Err(failure), notes_width(run.id))
         };
-        print_scoreboard(&challenges, Some("report.html"), &mut summarize).0
+        print_scoreboard(&parse(args), Some("report.html"), &mut summarize).0
     };
 
-    let text = show("3d 3e");
-    assert!(screen::height(&text) < 24, "over one screen:\n{text}");
-    text.assert_contains_all(&[
-        "where 3d's messages went",
-        "where 3e's messages went",
-        "\n3e-partition: FAIL: a value was lost\n",
-        "\nmore:   --verbose ",
-    ]);
-    show("3d 3e --verbose").assert_lacks("--verbose");
+    let (text, verbose) = (show(""), show("--verbose"));
+    for (index, run) in CHALLENGES.iter().enumerate() {
+        text.assert_contains(&format!("\n{}: n0 died\n", run.id));
+        assert_eq!(text.contains(&evidence(run.id)), index == 0, "in:\n{text}");
+        verbose.assert_contains(&evidence(run.id));
+    }
+    text.assert_contains("\nFAIL: 0 of 14 passed\n1: n0 died\nmore:   --verbose ");
+    assert_verdict_in_view(&text, 80);
+    verbose.assert_ends_with("\n1: n0 died\nreport: report.html\n");
 }
 
 #[test]
 fn warns_when_a_passing_run_sends_too_many_messages() {
     let text = scoreboard("--only 3b", |options| with_messages(7564.0, options));
-    text.assert_contains("\n3b: warning: 7564 messages per operation; 20 are");
+    text.assert_contains("\n3b: warning: 7564 messages per operation\n");
     text.assert_contains("\nPASS: 1 of 1 passed");
 }
 
@@ -413,8 +401,9 @@ fn an_inconclusive_run_is_retried_once_on_its_own() {
             result(options)
         }
     });
-    let end = "\ncounted as one challenge: 3d and 3d-partition\n\nPASS: 2 of 2 passed\n";
-    text.assert_ends_with(end);
+    let pairs = "\ncounted as one challenge: 3d and 3d-partition\n";
+    text.assert_contains(pairs);
+    text.assert_ends_with("\nPASS: 2 of 2 passed\n");
     text.assert_lacks("3d: ");
     text.unwrapped()
         .assert_contains("attempt 1: INCONCLUSIVE 1.25 420 ms 752 ms kept in 3d-attempt-1");

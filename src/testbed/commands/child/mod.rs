@@ -22,7 +22,7 @@ use crate::nodes::signals;
 use crate::run::options::Options;
 use crate::support::args::caller;
 use crate::support::failure::Failure;
-pub use summary::{Summary, notes_width};
+pub use summary::{Summary, find_featured, merge_screens, notes_width};
 
 /// The environment variable that marks a process as a child. Its value is `WIDTH:DIRECTORY`.
 const ASSIGNMENT: &str = "HUBCAST_CHILD_RUN";

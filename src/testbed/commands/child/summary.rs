@@ -1,20 +1,19 @@
 //! What a parent prints about a run. A child process sends it to its parent as a line of JSON.
 
+use std::cmp::Reverse;
+
 use hubcast::json::Json;
 
 use crate::explain::ExplainedRun;
-use crate::report::summary::{Brief, Column, Layout, Metrics, NO_FIGURE};
+use crate::report::summary::{Column, Layout, Metrics, NO_FIGURE, Screen};
 use crate::run::result::{Outcome, Ranking};
 use crate::support::failure::Failure;
-use crate::support::screen::{Part, Rank};
 use crate::support::terminal::{self, Style, paint};
 
 /// The result of one run, ready to print.
 #[derive(Clone, Debug)]
 pub struct Summary {
     pub outcome: Outcome,
-    /// Whether the run was valid, but exceeded a message or latency limit.
-    pub missed_only_limits: bool,
     /// Whether slowness can explain everything that is wrong with the run.
     pub may_be_repeated: bool,
     /// Whether the run by itself would exit with 0.
@@ -24,8 +23,8 @@ pub struct Summary {
     /// The warning that stalls may have distorted the figures. It is about the machine, so a screen
     /// with several runs gives it only once.
     pub stall_warning: Option<String>,
-    /// Why the run did not pass. If it did, the reasons are its warnings.
-    pub brief: Brief,
+    /// The run's own report, whose problems and verdict leave room for its name.
+    pub screen: Screen,
     /// What the run adds to the report of another node's run.
     pub column: Column,
 }
@@ -61,65 +60,65 @@ impl Summary {
     /// Like [`Summary::new`], for a run that has a result.
     pub fn completed(result: &ExplainedRun, width: usize) -> Summary {
         let (wide, narrow) = create_layouts(width);
-        let brief = if result.passes() {
-            let warning = |text: &String| Rank::Aside.of(narrow.warning(text));
-            Brief {
-                evidence: Vec::new(),
-                reasons: result.warnings().iter().map(warning).collect(),
-            }
-        } else {
-            result.brief(wide, narrow)
+        let wide = Layout {
+            is_verbose: result.options.output.verbose,
+            ..wide
+        };
+        let screen = Screen {
+            problems: result.list_problems(narrow),
+            verdict: result.format_verdict(narrow),
+            ..result.screen(wide)
         };
 
         let ranking = result.ranking();
         Summary {
             outcome: ranking.outcome(),
-            missed_only_limits: ranking.has_only_limits(),
             // In virtual time, a repeat would give the same result.
             may_be_repeated: ranking.may_be_repeated() && !result.options.virtual_time,
             exits_successfully: ranking.exits_successfully(),
             figures: figures(result),
             stall_warning: result.warn_about_figures(),
-            brief,
-            column: result.column(Layout {
-                is_verbose: result.options.output.verbose,
-                ..wide
-            }),
+            screen,
+            column: result.column(wide),
         }
     }
 
     fn aborted(failure: &Failure, width: usize) -> Summary {
         let (wide, narrow) = create_layouts(width);
-        let (reason, evidence) = Brief::split_abort(failure, wide);
-        let reasons = vec![Rank::Verdict.of(narrow.sentence(reason))];
+        let (reason, details) = failure.text.split_once('\n').unwrap_or((&failure.text, ""));
+        let mut screen = Screen {
+            verdict: narrow.sentence(reason),
+            ..Screen::default()
+        };
+        if !details.is_empty() {
+            screen.evidence = wide.indented(details) + "\n";
+        }
+
         let ranking = Ranking::of_abort(failure);
         Summary {
             outcome: ranking.outcome(),
-            missed_only_limits: false,
             may_be_repeated: ranking.may_be_repeated(),
             exits_successfully: false,
             figures: [NO_FIGURE; 3].map(String::from),
             stall_warning: None,
-            brief: Brief { evidence, reasons },
+            screen,
             column: Column::default(),
         }
-    }
-
-    /// The run's warnings or reasons, each prefixed with `id`.
-    pub fn notes(&self, id: &str) -> impl Iterator<Item = Part> {
-        let format = move |part: &Part| part.rank.of(format_note(id, self.outcome, &part.text));
-        self.brief.reasons.iter().map(format)
-    }
-
-    /// The run's evidence. It gives way to the reasons, of this run and of any other.
-    pub fn evidence(&self) -> impl Iterator<Item = Part> {
-        let lower = |part: &Part| part.rank.max(Rank::Evidence).of(&part.text);
-        self.brief.evidence.iter().map(lower)
     }
 
     /// The summary as one line of JSON.
     pub fn encode(&self) -> String {
         let column = &self.column;
+        let Screen {
+            figures,
+            evidence,
+            problems,
+            verdict,
+            commands,
+            has_more,
+            ..
+        } = self.screen.clone();
+        let sections = [figures, evidence, problems, verdict, commands];
         let metrics = column.metrics;
         let numbers = [
             metrics.messages_per_op,
@@ -130,14 +129,13 @@ impl Summary {
         ];
         let numbers = numbers.map(|number| number.map_or(String::new(), |it| it.to_string()));
         let fields = vec![
-            Json::Bool(self.missed_only_limits),
             Json::Bool(self.may_be_repeated),
             Json::Bool(self.exits_successfully),
             Json::String(self.outcome.label().into()),
             encode_strings(&self.figures),
             encode_strings(self.stall_warning.as_slice()),
-            encode_parts(&self.brief.reasons),
-            encode_parts(&self.brief.evidence),
+            encode_strings(&sections),
+            Json::Bool(has_more),
             encode_strings(&numbers),
             encode_strings(&column.recoveries),
             Json::String(column.counts.as_str().into()),
@@ -151,14 +149,13 @@ impl Summary {
     pub fn decode(line: &str) -> Option<Summary> {
         let json = Json::parse(line.as_bytes()).ok()?;
         let [
-            Json::Bool(missed_only_limits),
             Json::Bool(may_be_repeated),
             Json::Bool(exits_successfully),
             Json::String(label),
             figures,
             stall_warning,
-            Json::Array(reasons),
-            Json::Array(evidence),
+            sections,
+            Json::Bool(has_more),
             numbers,
             recoveries,
             Json::String(counts),
@@ -179,15 +176,11 @@ impl Summary {
         ] = numbers.map(|it| it.parse().ok());
         Some(Summary {
             outcome: decode_outcome(label)?,
-            missed_only_limits: *missed_only_limits,
             may_be_repeated: *may_be_repeated,
             exits_successfully: *exits_successfully,
             figures: decode_strings(figures)?.try_into().ok()?,
             stall_warning: decode_strings(stall_warning)?.pop(),
-            brief: Brief {
-                evidence: evidence.iter().map(decode_part).collect::<Option<_>>()?,
-                reasons: reasons.iter().map(decode_part).collect::<Option<_>>()?,
-            },
+            screen: decode_screen(sections, *has_more)?,
             column: Column {
                 metrics: Metrics {
                     messages_per_op,
@@ -228,22 +221,18 @@ fn decode_strings(json: &Json<'_>) -> Option<Vec<String>> {
     items.map(|item| Some(item.as_str()?.into())).collect()
 }
 
-/// Encodes each part as `[RANK, TEXT]`, where the rank is an index into [`Rank::ALL`].
-fn encode_parts(parts: &[Part]) -> Json<'_> {
-    let mut pairs = Vec::new();
-    for Part { rank, text } in parts {
-        let pair = vec![Json::Int(*rank as i64), Json::String(text.into())];
-        pairs.push(Json::Array(pair));
-    }
-    Json::Array(pairs)
-}
-
-fn decode_part(json: &Json<'_>) -> Option<Part> {
-    let [Json::Int(index), text] = json.as_array()? else {
-        return None;
-    };
-    let rank = Rank::ALL.get(*index as usize)?;
-    Some(rank.of(text.as_str()?))
+fn decode_screen(sections: &Json<'_>, has_more: bool) -> Option<Screen> {
+    let [figures, evidence, problems, verdict, commands] =
+        decode_strings(sections)?.try_into().ok()?;
+    Some(Screen {
+        figures,
+        evidence,
+        problems,
+        verdict,
+        commands,
+        has_more,
+        paths: String::new(),
+    })
 }
 
 fn decode_outcome(label: &str) -> Option<Outcome> {
@@ -273,4 +262,55 @@ fn format_note(id: &str, outcome: Outcome, note: &str) -> String {
             }
         })
         .collect()
+}
+
+/// Merges the screens of several runs, each given with its ID. `total` is the verdict on them all.
+///
+/// The first run with the worst outcome gets its evidence, and its reason follows `total`. The others
+/// come before that, with only a sentence for each problem unless the screen `is_verbose`.
+pub fn merge_screens(runs: &[(&str, &Summary)], total: String, is_verbose: bool) -> Screen {
+    let featured = find_featured(runs.iter().map(|(_, run)| *run));
+    let mut merged = Screen {
+        verdict: total,
+        ..Screen::default()
+    };
+
+    let mut others = String::new();
+    for (index, &(id, run)) in runs.iter().enumerate() {
+        let screen = &run.screen;
+        let note = |text: &str| format_note(id, run.outcome, text);
+        let mut evidence = screen.evidence.clone();
+        if runs.len() > 1 && !evidence.is_empty() {
+            evidence.insert_str(0, &format!("In {}:\n", paint(run.outcome.style(), id)));
+        }
+
+        if run.outcome == Outcome::Pass {
+            merged.problems += &note(&screen.problems);
+        } else if Some(index) == featured {
+            merged.evidence = evidence;
+            merged.problems += &note(&screen.problems);
+            merged.verdict += &note(&screen.verdict);
+            merged.commands += &screen.commands;
+            merged.has_more |= screen.has_more;
+        } else if is_verbose {
+            others +=
+                &(evidence + &note(&screen.problems) + &note(&screen.verdict) + &screen.commands);
+        } else {
+            others += &(note(&screen.verdict) + &note(&screen.problems));
+            merged.has_more |= !evidence.is_empty();
+        }
+    }
+
+    if !others.is_empty() {
+        merged.evidence.insert_str(0, &(others + "\n"));
+    }
+    merged
+}
+
+/// The position of the first run with the worst outcome.
+pub fn find_featured<'a>(runs: impl Iterator<Item = &'a Summary>) -> Option<usize> {
+    let (index, _) = runs
+        .enumerate()
+        .min_by_key(|(_, run)| Reverse(run.outcome))?;
+    Some(index)
 }

@@ -19,7 +19,6 @@ use crate::report::store;
 use crate::run::result::{Outcome, Ranking};
 use crate::support::args::caller::{self, quote_path};
 use crate::support::failure::{Failure, FailureKind};
-use crate::support::screen::Rank;
 use crate::support::terminal::{Style, fill, paint};
 use crate::support::words::list;
 use crate::torture::stories::{self, BuiltIn};
@@ -86,26 +85,25 @@ fn torture_and_report(
     let worst = torture(player, stories, &mut report);
     // Warn about plays that had to start over, because a busy machine may have caused timeouts.
     if let Some(text) = player.describe_repeats() {
-        let warning = labeled(Style::Warning, "warning", &text);
-        report.parts.push(Rank::Verdict.of(warning));
+        report.screen.problems += &labeled(Style::Warning, "warning", &text);
     }
 
     match worst {
         Ok(None) => {
             let text = format!("{count} stories did not break {bin}");
-            report.finish_in_full(&labeled(Style::Pass, "PASS", &text));
+            report.finish(labeled(Style::Pass, "PASS", &text));
             Ok(true)
         }
         Ok(Some((verdict, Problem { story, finding }))) => {
             let outcome = verdict.outcome();
             report.add_story(story, &finding)?;
-            report.finish(outcome, describe_verdict(verdict, story, &finding));
+            report.finish(describe_verdict(verdict, story, &finding));
             Ok(outcome == Outcome::Pass)
         }
         // A node failed during setup. A failure later in a story would have been a finding.
         Err(failure) if failure.node.is_some() => {
             report.add_evidence(None, &Finding::abort(&failure).evidence);
-            report.finish(Outcome::Fail, describe_failed_setup(&failure));
+            report.finish(describe_failed_setup(&failure));
             Ok(false)
         }
         Err(failure) => Err(failure),
@@ -170,7 +168,7 @@ fn summarize_round<'a>(
     let mut findings = findings.into_iter();
     let mut failures: Vec<Problem<'_>> = Vec::new();
 
-    report.parts.push(Rank::Verbose.of("\n"));
+    report.screen.figures += "\n";
     for seeds in group_seeds(stories) {
         let mut failed = Vec::new();
         for (story, finding) in seeds.iter().zip(&mut findings) {
@@ -180,9 +178,7 @@ fn summarize_round<'a>(
                 failed.push(Problem { story, finding });
             }
         }
-        report
-            .parts
-            .push(Rank::Verbose.of(format_row(seeds, &failed)));
+        report.screen.figures += &format_row(seeds, &failed);
 
         failed.sort_by_key(|problem| problem.finding.order());
         for problem in failed {
@@ -231,7 +227,7 @@ fn replay_failure(
     let (easier_story, change) = ease_story(story, finding.symptom);
     let count = count_replays(story);
     let text = format!("\nReplayed '{}' {count} times{change}\n", story.name);
-    report.parts.push(Rank::Verbose.of(text));
+    report.screen.figures += &text;
 
     let replays = player.replay(&easier_story, count)?;
     let tally = Tally::of(&list_symptoms(&replays));
@@ -294,6 +290,8 @@ fn claim_dir(workload: Name) -> Result<(PathBuf, File), Failure> {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
 
     #[test]

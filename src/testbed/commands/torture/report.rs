@@ -1,19 +1,17 @@
-//! Prints what `torture --bin` finds, as it finds it. The evidence comes first, and leaves room on
-//! the screen for the verdict.
+//! Prints what `torture --bin` finds, as it finds it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::news::find_news;
 use super::plays::{Ended, Finding};
-use super::verdict::{Tally, Verdict, describe_verdict, labeled};
+use super::verdict::labeled;
 use crate::commands::{bin_option, print};
 use crate::nodes::program::Program;
 use crate::recording::writer::cannot_write;
-use crate::run::result::Outcome;
+use crate::report::summary::Screen;
 use crate::support::args::caller::{self, quote_path};
 use crate::support::failure::Failure;
-use crate::support::screen::{self, Part, Rank};
 use crate::support::terminal::{self, Style, fill};
 use crate::torture::stories::BuiltIn;
 
@@ -34,12 +32,10 @@ pub struct Report<'a> {
     bin: &'a Program,
     is_verbose: bool,
     told: Told,
-    /// How many printed lines must stay on the screen.
-    used: usize,
-    /// The warnings so far, each with its key.
-    warnings: Vec<(String, String)>,
-    /// What is printed along with the verdict.
-    pub parts: Vec<Part>,
+    /// The keys of the warnings so far.
+    warnings: Vec<String>,
+    /// What is printed at the end. After a failure, only `--verbose` shows its figures.
+    pub screen: Screen,
 }
 
 impl<'a> Report<'a> {
@@ -51,17 +47,15 @@ impl<'a> Report<'a> {
             bin,
             is_verbose,
             told: Told::Nothing,
-            used: 0,
             warnings: Vec::new(),
-            parts: Vec::new(),
+            screen: Screen::default(),
         }
     }
 
     /// Prints wrapped text at once.
-    pub fn print(&mut self, text: &str) {
+    pub fn print(&self, text: &str) {
         terminal::clear_progress();
         print(text);
-        self.used += screen::height(text);
     }
 
     /// Tells of the simplest failure among the plays that have ended, unless that has been done.
@@ -80,7 +74,8 @@ impl<'a> Report<'a> {
 
         match self.told {
             Told::Nothing | Told::Summary if news.is_settled => {
-                self.print_evidence(summary, story, finding)?;
+                // The replays take a while, and the user may not want to wait for the commands.
+                self.print(&(summary + &finding.evidence + &self.save_story(story)?));
                 self.told = Told::Evidence(news.index);
             }
             Told::Nothing => {
@@ -92,32 +87,13 @@ impl<'a> Report<'a> {
         Ok(())
     }
 
-    /// Saves a failed story, and prints its `summary` with as much evidence as fits on the screen.
-    fn print_evidence(
-        &mut self,
-        summary: String,
-        story: &BuiltIn,
-        finding: &Finding,
-    ) -> Result<(), Failure> {
-        let commands = self.save_story(story)?;
-        let mut parts = vec![Rank::Verdict.of(summary)];
-        parts.extend_from_slice(&finding.evidence);
-        parts.extend(commands);
-
-        // Leave room for a line that announces the replays, and for the verdict. That is not known
-        // yet, so a sample stands in for it.
-        let sample = describe_verdict(Verdict::Broken(Tally::default()), story, finding);
-        let reserved = 1 + screen::height(&sample);
-        self.print(&screen::fit(&parts, self.used + reserved));
-        Ok(())
-    }
-
     /// Adds the story that the verdict is about, unless it is on the screen already.
     ///
     /// # Errors
     ///
     /// [`Failure`] if the story cannot be saved.
     pub fn add_story(&mut self, story: &BuiltIn, finding: &Finding) -> Result<(), Failure> {
+        self.screen.commands = self.save_story(story)?;
         if let Told::Evidence(index) = self.told
             && self.stories[index].parsed == story.parsed
             && !self.is_verbose
@@ -127,81 +103,58 @@ impl<'a> Report<'a> {
 
         let lines = story.parsed.text.lines();
         let listing: String = lines.map(|line| format!("  {line}\n")).collect();
-        self.parts.push(Rank::Verbose.of(format!("\n{listing}")));
+        self.screen.figures += &format!("\n{listing}");
 
-        if self.is_verbose
-            && let Some(trace) = &finding.trace
-        {
-            self.add_evidence(Some(story.name), &[Rank::Verbose.of(trace)]);
-        } else {
-            self.add_evidence(Some(story.name), &finding.evidence);
-        }
-        self.parts.extend(self.save_story(story)?);
+        let trace = finding.trace.as_ref().filter(|_| self.is_verbose);
+        self.add_evidence(Some(story.name), trace.unwrap_or(&finding.evidence));
         Ok(())
     }
 
     /// Adds the evidence for the verdict, which is about the named `story` or else about the setup.
-    /// Any earlier evidence may scroll away.
-    pub fn add_evidence(&mut self, story: Option<&str>, evidence: &[Part]) {
+    pub fn add_evidence(&mut self, story: Option<&str>, evidence: &str) {
         if let Told::Evidence(index) = self.told {
-            self.used = 0;
-
             let told = self.stories[index].name;
             if story != Some(told) {
                 let text = format!("The verdict is not about '{told}', which failed above.");
-                self.parts.push(Rank::Verdict.of(fill(&text)));
+                self.screen.evidence += &fill(&text);
             }
         }
-
-        self.parts.push(Rank::Verdict.of("\n"));
-        self.parts.extend_from_slice(evidence);
+        self.screen.evidence += &format!("\n{evidence}");
     }
 
     /// Adds a play's warnings. A bug shows up in story after story, so each is reported only once.
     pub fn add_warnings(&mut self, story: &BuiltIn, finding: &Finding) {
         for warning in &finding.warnings {
-            if self.warnings.iter().all(|(key, _)| *key != warning.key) {
+            if !self.warnings.contains(&warning.key) {
                 let text = format!("in '{}', {}", story.name, warning.text);
-                let text = labeled(Style::Warning, "warning", &text);
-                self.warnings.push((warning.key.clone(), text));
+                self.screen.problems += &labeled(Style::Warning, "warning", &text);
+                self.warnings.push(warning.key.clone());
             }
         }
     }
 
-    /// Prints all parts, and a verdict that no story failed. No evidence competes for the screen.
-    pub fn finish_in_full(self, verdict: &str) {
-        let warnings: String = self.warnings.into_iter().map(|(_, text)| text).collect();
-        print(&(screen::join_all(&self.parts) + &warnings + verdict));
-    }
-
-    /// Prints the parts that fit, and the verdict. If that lets the node pass, no warning is cut.
-    pub fn finish(mut self, outcome: Outcome, verdict: String) {
-        let rank = match outcome {
-            Outcome::Pass => Rank::Verdict,
-            _ => Rank::Detail,
-        };
-        self.parts
-            .extend(self.warnings.iter().map(|(_, text)| rank.of(text)));
-        self.parts.push(Rank::Verdict.of(verdict));
-
-        if self.is_verbose {
-            print(&screen::join_all(&self.parts));
-        } else {
-            print(&screen::fit(&self.parts, self.used));
+    /// Prints the rest of the report, with this verdict.
+    pub fn finish(mut self, verdict: String) {
+        let has_failure = self.told != Told::Nothing || !self.screen.evidence.is_empty();
+        if has_failure && !self.is_verbose {
+            self.screen.has_more = !self.screen.figures.is_empty();
+            self.screen.figures.clear();
         }
+
+        self.screen.verdict = verdict;
+        print(&self.screen.to_string());
     }
 
     /// Saves a story, and returns the commands that replay it.
-    fn save_story(&self, story: &BuiltIn) -> Result<[Part; 2], Failure> {
+    fn save_story(&self, story: &BuiltIn) -> Result<String, Failure> {
         let file = choose_story_file(self.dir, story.name, self.stories);
         fs::write(&file, &story.parsed.text).map_err(cannot_write(&file))?;
 
         let hubcast = caller::adapt_text("./run.sh");
         let args = quote_path(&file) + &bin_option(Some(self.bin));
-        Ok([
-            Rank::Verdict.of(format!("rerun:  {hubcast} trace {args}\n")),
-            Rank::Detail.of(format!("watch:  {hubcast} play {args}\n")),
-        ])
+        Ok(format!(
+            "rerun:  {hubcast} trace {args}\nwatch:  {hubcast} play {args}\n"
+        ))
     }
 }
 

@@ -21,7 +21,6 @@ use crate::recording::reader::{Message, Operation, Party, Recorded};
 use crate::report::summary::Layout;
 use crate::story::{Action, Story, Subject};
 use crate::support::args::caller;
-use crate::support::screen;
 use crate::support::terminal::fill;
 use crate::support::words::plural;
 
@@ -64,12 +63,13 @@ impl Account<'_> {
             text += &describe_captions_and_reads(self.story, self.run);
         }
 
-        // The nodes' logs may have lines that no trace shows. After a failure, quote one log if it
-        // is short. Otherwise only say where to find those lines.
+        // The nodes' logs may have lines that no trace shows. After a failure, quote one log.
+        // Otherwise only say where to find those lines.
         if !self.shows_whole_logs()
             && let Some(where_to_look) = self.run.describe_hidden_lines(&explanations)
         {
-            text += &self.quote_short_log().unwrap_or(fill(&where_to_look));
+            let quote = self.has_failed.then(|| self.result.quote_log(self.layout));
+            text += &quote.flatten().unwrap_or(fill(&where_to_look));
         }
 
         if self.transcript.is_none() {
@@ -182,18 +182,6 @@ impl Account<'_> {
 
         let paragraph = |finding: &String| self.layout.paragraph(0, 0, finding);
         findings.iter().map(paragraph).collect()
-    }
-
-    /// After a failure, quotes a node's log if it fits on the screen.
-    fn quote_short_log(&self) -> Option<String> {
-        if !self.has_failed {
-            return None;
-        }
-
-        // The first line only names the log.
-        let quote = self.result.quote_log(self.layout)?.text;
-        let has_log_lines = quote.lines().count() > 1;
-        (has_log_lines && screen::height(&quote) <= screen::LINES).then_some(quote)
     }
 }
 

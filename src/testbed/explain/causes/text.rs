@@ -98,8 +98,14 @@ impl Explanation {
         let follows_value = self.word.is_some() && !self.is_timeline;
         if follows_value && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
             rows.retain(|row| row.is_general_or_at(&self.nodes));
-            if rows.len() > MAX_MESSAGES {
-                rows.drain(MAX_MESSAGES / 2..rows.len() - MAX_MESSAGES / 2);
+            while rows.len() > MAX_MESSAGES {
+                // Deliveries go first, since a drop or a fault may be the cause.
+                let is_delivery = |row: &Sentence| row.mark() == Some(LaneMark::Received);
+                rows.remove(
+                    rows.iter()
+                        .rposition(is_delivery)
+                        .unwrap_or(MAX_MESSAGES / 2),
+                );
             }
             let hidden = self.sentences.len() - rows.len();
             facts.push(format!("Not shown: {}.", plural(hidden, "other event")));

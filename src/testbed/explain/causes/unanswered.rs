@@ -244,7 +244,8 @@ impl<'a> Recorded<'a> {
             .end
             .map_or(String::new(), |end| format!(" until {}", seconds(end.time)));
         format!(
-            "Like Maelstrom, the testbed ignored {name}'s output from {}{until}, because {name} {trigger}",
+            "{name} {trigger}. That can make Maelstrom stop reading a node, so the testbed ignored \
+             {name}'s output from {}{until}",
             seconds(unread.start.time)
         )
     }
@@ -681,7 +682,7 @@ impl<'a> Requests<'a> {
             .filter(|each| each.dest == Party::Node(self.node) && each.is_between_servers())
             .filter(|each| each.arrived > Some(last.sent))
             .min_by_key(|each| each.arrived);
-        let text = format!(" It sent nothing at all after {}.", seconds(last.sent.time));
+        let text = format!(" Its last message was at {}.", seconds(last.sent.time));
         (text, [last].into_iter().chain(next).collect())
     }
 
@@ -692,8 +693,8 @@ impl<'a> Requests<'a> {
         let kind = first.message.kind();
         let same_kind = || self.all.iter().filter(|each| each.message.kind() == kind);
         let total = same_kind().count();
-        let timeouts = same_kind().filter(|each| each.is_unexcused).count();
-        if timeouts < MIN_UNANSWERED || (timeouts as f64) < total as f64 * MIN_SHARE {
+        let unexcused = same_kind().filter(|each| each.is_unexcused).count();
+        if unexcused < MIN_UNANSWERED || (unexcused as f64) < total as f64 * MIN_SHARE {
             return None;
         }
 
@@ -705,6 +706,7 @@ impl<'a> Requests<'a> {
         let requests: Vec<&Request<'a>> = last_answered.into_iter().chain([first]).collect();
 
         let name = self.name;
+        let timeouts = same_kind().filter(|each| each.is_unanswered).count();
         let text = format!("{timeouts} of {total} {kind} requests to {name} timed out.");
         Some(Silence {
             is_total: false,

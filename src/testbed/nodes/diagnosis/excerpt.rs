@@ -16,7 +16,7 @@ use super::vocabulary::{has_any_word, split_words};
 use super::{DUMP_HEADING, Diagnosis, join_lines};
 use crate::support::terminal::strip_controls;
 
-/// The most lines in an excerpt, so that it leaves room for a timeline.
+/// The most lines in an excerpt.
 const MAX_LINES: usize = 6;
 
 /// The words that introduce a stack trace below an error.
@@ -26,18 +26,25 @@ const STACK_HEADINGS: &str = "stack callstack stacktrace traceback backtrace";
 const START_UP: &str = "init initialized initialised initializing initialising started starting \
                         listening ready topology neighbors neighbours";
 
-/// The entries of a log that differ only in their numbers and punctuation.
+/// The words with which a node reports that a part of it has stopped working.
+const CRASH: &str = "fatal crash crashed deadlock deadlocked died panic panicked critical";
+
+/// The entries of a log that differ only in their numbers, IDs and punctuation.
 #[derive(Clone, Debug, PartialEq)]
 struct Group {
     /// The lines of the first entry, clipped.
     lines: Vec<String>,
     count: usize,
     is_complaint: bool,
+    is_crash: bool,
 }
 
 impl Group {
     fn is_start_up(&self) -> bool {
-        self.count == 1 && !self.is_complaint && has_any_word(&self.lines[0], START_UP)
+        self.count == 1
+            && !self.is_complaint
+            && !self.is_crash
+            && has_any_word(&self.lines[0], START_UP)
     }
 
     fn quote(&self) -> Vec<String> {
@@ -49,7 +56,7 @@ impl Group {
     }
 }
 
-/// What a node has logged: complaints first, and then the rarest entries.
+/// What a node has logged: crashes first, then complaints, and then the rarest entries.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Excerpt(Vec<Group>);
 
@@ -66,7 +73,7 @@ impl Excerpt {
         let mut groups = group_entries(log);
         groups.retain(|group| !group.is_start_up());
 
-        groups.sort_by_key(|group| (!group.is_complaint, group.count));
+        groups.sort_by_key(|group| (!group.is_crash, !group.is_complaint, group.count));
         groups.truncate(MAX_LINES);
         Excerpt(groups)
     }
@@ -76,6 +83,11 @@ impl Excerpt {
         self.0.len()
     }
 
+    /// Whether an entry reads as if a part of the node has stopped working.
+    pub fn has_crash(&self) -> bool {
+        self.0.iter().any(|group| group.is_crash)
+    }
+
     /// Whether an entry reads as if something went wrong.
     pub fn has_complaint(&self) -> bool {
         self.0.iter().any(|group| group.is_complaint)
@@ -83,7 +95,7 @@ impl Excerpt {
 
     /// The lines to show, with their counts. A complaint is not padded with repeated chatter.
     pub fn quote(&self) -> Vec<String> {
-        let is_chatter = |group: &Group| !group.is_complaint && group.count > 1;
+        let is_chatter = |group: &Group| !group.is_complaint && !group.is_crash && group.count > 1;
         self.0
             .iter()
             .filter(|group| !(self.has_complaint() && is_chatter(group)))
@@ -103,7 +115,8 @@ fn group_entries(log: impl BufRead) -> Vec<Group> {
             continue;
         }
 
-        let words: String = split_words(&text).collect();
+        let is_id = |word: &&str| word.chars().all(|c| c.is_ascii_hexdigit());
+        let words: String = split_words(&text).filter(|word| !is_id(word)).collect();
         let index = *indices.entry(words).or_insert(groups.len());
         match groups.get_mut(index) {
             Some(group) => group.count += 1,
@@ -111,6 +124,7 @@ fn group_entries(log: impl BufRead) -> Vec<Group> {
                 lines: entry.iter().map(|line| clip(line)).collect(),
                 count: 1,
                 is_complaint: is_complaint(&text, ""),
+                is_crash: has_any_word(&text, CRASH),
             }),
         }
     }

@@ -428,3 +428,15 @@ fn a_crash_does_not_quote_that_the_node_was_initialized() {
     last_lines("2026/01/02 03:04:05 Node n0 initialized\n").assert_lacks("initialized");
     last_lines("node n0 not initialized\n").assert_contains("not initialized");
 }
+
+#[test]
+fn a_line_about_a_crash_comes_first_and_hides_no_other() {
+    let log =
+        "request 1ab2 stored\nrequest c3d4 stored\nodd\nFATAL gossip crashed while starting\n";
+    let expected = [
+        "FATAL gossip crashed while starting",
+        "odd",
+        "request 1ab2 stored (2 like this)",
+    ];
+    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+}

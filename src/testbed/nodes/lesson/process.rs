@@ -105,8 +105,8 @@ impl Stepper {
                 path.display()
             ))
         };
-        if !path.exists() {
-            return Err(refuse(&format!("it is missing; {REINSTALL}")));
+        if let Err(error) = path.metadata() {
+            return Err(refuse(&format!("{error}; {REINSTALL}")));
         }
 
         // Without a backtrace, a panic inside std would not name the star's line.

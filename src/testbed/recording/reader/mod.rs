@@ -72,8 +72,8 @@ pub struct Recorded<'a> {
     pub input_ended: Option<Mark>,
     /// The consistency models for transactions, if the caller knows them.
     pub consistency: Option<Consistency>,
-    /// The maximum number of timeline lines, if space is limited.
-    pub timeline_lines: Option<usize>,
+    /// Whether timelines leave out their less important messages.
+    pub has_brief_timelines: bool,
     /// Whether the end is missing because a file reached its size limit.
     pub is_truncated: bool,
     pub directory: PathBuf,

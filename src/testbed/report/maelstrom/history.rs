@@ -399,16 +399,16 @@ fn read_kind(stage: Stage, line: &Json<'_>) -> OpKind {
     }
 }
 
-/// Jepsen's `:error`: a timeout, or an error reply's name and optional text.
+/// Jepsen's `:error`: a timeout, or an error reply's name and text.
 fn read_error(stage: Stage, line: &Json<'_>) -> Option<Edn> {
     if stage == Stage::Timeout {
         return Some(Edn::word(":net-timeout"));
     }
 
     let code = line.get("code")?.as_int()?;
-    let name = find_error(code).map_or(code.to_string(), |error| format!(":{}", error.name));
-    let text = line.get("text").and_then(Json::as_str).map(Edn::text);
-    Some(Edn::vector([Edn::word(name)].into_iter().chain(text)))
+    let name = find_error(code).map_or("unknown", |error| error.name);
+    let text = line.get("text").map_or(Edn::word("nil"), value);
+    Some(Edn::vector([Edn::keyword(name), text]))
 }
 
 /// An operation's value, as Maelstrom's clients record it. A field that `line` lacks, such as the

@@ -46,6 +46,7 @@ pub fn last_line(result: &ExplainedRun) -> &'static str {
 /// The line in which Jepsen tells its console where `results.edn` is.
 pub fn announce_results(path: &Path) -> String {
     let time = timestamp::format_for_log(timestamp::now());
+    let path = std::path::absolute(path).unwrap_or(path.into());
     let (time, path) = (time.trim_end_matches("{GMT}"), path.display());
     format!("INFO [{time}] jepsen results - jepsen.store Wrote {path}")
 }

@@ -9,7 +9,6 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
     let mut warnings = Vec::from_iter(early_warning.map(String::from));
     warnings.extend(result.stall_warning());
     warnings.extend(result.warnings());
-    warnings.extend(result.describe_unchecked_replies());
 
     let mut remarks = result.notes();
     if result.fails() {

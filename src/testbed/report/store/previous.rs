@@ -14,12 +14,6 @@ fn applies_to(options: &Options) -> bool {
     matches!(options.job, Job::Efficient | Job::Partition) && options.nodes.bin.is_some()
 }
 
-/// The lines to keep free for [`describe`], even if it finds no run. What fits on stdout must not
-/// depend on earlier runs.
-pub fn reserved_lines(options: &Options) -> usize {
-    usize::from(applies_to(options))
-}
-
 /// A hash that two runs share if they have the same options, however those were typed. `program`
 /// is the node's absolute path, unless it runs in memory. `None` if the run is never compared.
 pub fn fingerprint(options: &Options, program: Option<&Path>) -> Option<String> {

@@ -1,12 +1,13 @@
 //! The [result](crate::run::result) of a run as text and as JSON.
 
-mod brief;
 mod details;
+mod evidence;
 mod faults;
 mod figures;
 mod json;
 mod layout;
 mod reasons;
+mod screen;
 pub mod settings;
 mod stalls;
 mod stderr;
@@ -18,7 +19,7 @@ mod text;
 mod verdict;
 mod warnings;
 
-pub use brief::Brief;
 pub use layout::Layout;
+pub use screen::Screen;
 pub use table::{Column, Metrics, NO_FIGURE};
 pub use text::nonzero;

@@ -5,10 +5,13 @@
 //! example, the finding is that values were lost, and the cause is that a message was dropped and
 //! not sent again. The run's [ranking](crate::run::result::Ranking) orders the findings.
 
+use std::collections::BTreeMap;
+
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::run::options::Job;
 use crate::run::result::{Check, Outcome, Ranked, Source, deciding, describe_excesses, limits};
+use crate::support::words::list;
 use crate::workloads::FindingKind;
 
 /// A sentence that says why the run did not pass.
@@ -26,7 +29,7 @@ pub struct Reason {
 
 impl ExplainedRun {
     /// The reasons that have this outcome, the leading one first. Superseded ones are left out,
-    /// unless the verdict needs one as its first line.
+    /// unless the verdict needs one as its first line, or their kind would go unmentioned.
     pub(super) fn reasons_with(&self, outcome: Outcome) -> Vec<Reason> {
         let mut reasons = self.all_reasons();
         reasons.retain(|reason| reason.outcome == outcome);
@@ -37,10 +40,18 @@ impl ExplainedRun {
         let is_led_by_bug = reasons.first().is_some_and(|it| !it.kind.may_be_slowness());
         let needs_first = is_all_superseded || is_led_by_bug;
 
-        let mut rest = reasons.into_iter();
-        let first = rest.next().filter(|it| needs_first || !it.is_superseded);
-        let others = rest.filter(|it| !it.is_superseded);
-        first.into_iter().chain(others).collect()
+        if let Some(first) = reasons.first_mut().filter(|_| needs_first) {
+            first.is_superseded = false;
+        }
+
+        let (superseded, mut shown): (Vec<_>, Vec<_>) =
+            reasons.into_iter().partition(|it| it.is_superseded);
+        for reason in superseded {
+            if shown.iter().all(|it| it.kind != reason.kind) {
+                shown.push(reason);
+            }
+        }
+        shown
     }
 
     /// Whether this note or warning has become one of the run's reasons.
@@ -136,13 +147,33 @@ impl ExplainedRun {
             }
         }
 
-        for challenge in deciding(&self.options) {
-            let mut checks = self.check_limits(&[*challenge]);
-            checks.retain(|check| check.outcome == Outcome::Fail || failed.contains(check));
-            if !checks.is_empty() {
-                let excesses = describe_excesses(&checks);
-                parts.push(format!("misses {}: {excesses}", challenge.name));
+        // Each figure appears once, with the challenges that it misses and the highest such limit.
+        let mut groups: BTreeMap<Vec<&str>, Vec<Check>> = BTreeMap::new();
+        for &check in failed {
+            let mut names = Vec::new();
+            let mut loosest = check;
+            for challenge in deciding(&self.options) {
+                let is_missed = |it: &Check| {
+                    *it == check || (it.metric == check.metric && it.outcome == Outcome::Fail)
+                };
+                if let Some(missed) = self.check_limits(&[*challenge]).into_iter().find(is_missed) {
+                    names.push(challenge.name);
+                    loosest.limit = loosest.limit.max(missed.limit);
+                }
             }
+            groups.entry(names).or_default().push(loosest);
+        }
+        for (names, checks) in groups {
+            parts.push(format!(
+                "misses {}: {}",
+                list(names),
+                describe_excesses(&checks)
+            ));
+        }
+
+        // This is the value that the `trace` command follows.
+        if let Some(value) = self.late_value.filter(|_| self.is_maximum_explained()) {
+            parts.push(format!("value {value} is among the slowest"));
         }
         parts.join("; ")
     }

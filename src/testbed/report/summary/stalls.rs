@@ -6,10 +6,6 @@ use crate::support::words::plural;
 
 const RERUN: &str = "may be why a limit was exceeded, so rerun when it is idle";
 
-/// Why a stall can excuse a maximum latency that is over its limit by far more than it lasted.
-const RECOVERY: &str =
-    "Even a brief stall can make a value wait for the next batch or a retransmission";
-
 impl ExplainedRun {
     /// Warns about stalls that explain a problem or distort the figures, unless the verdict itself
     /// is about them.
@@ -20,11 +16,16 @@ impl ExplainedRun {
         self.blame_stalls().or_else(|| self.warn_about_figures())
     }
 
-    /// Warns of more than a few brief stalls, whatever the verdict. With its label, the sentence
+    /// Whether the verdict or a warning says that stalls may explain a problem.
+    pub(super) fn are_stalls_blamed(&self) -> bool {
+        self.ranking().is_spoilt_by_stalls() || self.blame_stalls().is_some()
+    }
+
+    /// Warns of more than a few brief stalls, unless values were lost. With its label, the sentence
     /// fits one line of 80 columns.
     pub fn warn_about_figures(&self) -> Option<String> {
         // Simulated stalls are part of the experiment.
-        if self.options.virtual_time {
+        if self.options.virtual_time || !self.verdict.lost.is_empty() {
             return None;
         }
 
@@ -51,14 +52,7 @@ impl ExplainedRun {
             Outcome::Fail => format!("may explain {first}, but not the failure"),
             _ => RERUN.into(),
         };
-        let text = format!("{}; this {consequence}", self.describe_stalls()?);
-
-        let is_maximum = |metric: &Metric| *metric == Metric::Maximum || metric.is_target();
-        if excused.iter().flatten().any(is_maximum) {
-            Some(format!("{text}. {RECOVERY}"))
-        } else {
-            Some(text)
-        }
+        Some(format!("{}; this {consequence}", self.describe_stalls()?))
     }
 
     /// The metric of each problem that the stalls may explain, or `None` if it is not about a limit.
@@ -200,20 +194,18 @@ mod tests {
     }
 
     #[test]
-    fn a_brief_stall_that_excuses_a_large_excess_says_how() {
-        let enforced = "efficient --bin node";
-        let unenforced = "test -w broadcast --bin node --node-count 25 --rate 100 --latency 100 \
-                          --time-limit 20";
-        for (command, median) in [(enforced, 300), (enforced, 410), (unenforced, 300)] {
-            warn_about_brief_stall(command, median, 897).assert_ends_with(RECOVERY);
-        }
-        warn_about_brief_stall(enforced, 410, 410).assert_lacks(RECOVERY);
+    fn lost_values_make_the_warning_about_figures_pointless() {
+        let lost = Verdict {
+            lost: vec![1],
+            ..Verdict::default()
+        };
+        assert_eq!(stalled(150, 80, lost).warn_about_figures(), None);
     }
 
     #[test]
     fn the_warning_does_not_say_where_the_failure_is_printed() {
         warn_about_brief_stall("efficient --bin node", 500, 897)
-            .assert_contains("may explain the maximum latency, but not the failure.");
+            .assert_contains("may explain the maximum latency, but not the failure");
     }
 
     #[test]

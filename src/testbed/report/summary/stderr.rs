@@ -3,12 +3,9 @@
 use super::Layout;
 use crate::explain::{ExplainedRun, causes};
 use crate::nodes::diagnosis::{Exception, Severity};
-use crate::support::screen::{Part, Rank};
 use crate::support::terminal::strip_controls;
-use crate::workloads::FindingKind;
 
-/// The indent of quoted lines, in columns. The [screen](crate::support::screen) recognises a
-/// quotation by it.
+/// The indent of quoted lines, in columns.
 const QUOTE_INDENT: usize = 4;
 
 impl ExplainedRun {
@@ -22,48 +19,19 @@ impl ExplainedRun {
 
     /// The paragraphs about what stderr shows: stuck goroutines, a logged error and the message
     /// that preceded a crash, or else an excerpt from a log.
-    pub(super) fn findings_in_stderr(&self, layout: Layout) -> Vec<Part> {
-        let paragraph = |rank: Rank, text: String| rank.of(layout.indented(&text));
-        let ranking = self.ranking();
-
-        // If a busy machine can explain everything that went wrong, report only the signs of a real
-        // bug: a possible deadlock, and an uncaught exception.
-        if ranking.is_spoilt_by_stalls() {
-            let bugs = self.describe_bugs_despite_stalls().into_iter();
-            return bugs.map(|text| paragraph(Rank::Cause, text)).collect();
+    pub fn findings_in_stderr(&self, layout: Layout) -> String {
+        if self.ranking().is_spoilt_by_stalls() {
+            let bugs = self.describe_bugs_despite_stalls();
+            return bugs.iter().map(|text| layout.indented(text)).collect();
         }
 
-        // A paragraph is only a detail, unless it is likely to be relevant.
-        let rank_of = |is_relevant: bool| {
-            if self.is_stderr_main_evidence() || is_relevant {
-                Rank::Cause
-            } else {
-                Rank::Detail
-            }
-        };
-
-        let mut parts = Vec::new();
-        if let Some(stuck) = self.describe_stuck_goroutines() {
-            // A stuck goroutine can explain missing replies or data, but not a wrong reply.
-            let may_explain_failure = !ranking.has(FindingKind::WrongReply);
-            parts.push(paragraph(rank_of(may_explain_failure), stuck));
-        }
-        if let Some(error) = self.describe_logged_error() {
-            // An exception suggests a bug, unless it is only about a failed request.
-            let is_likely_bug = self.find_exception(Severity::Logged).is_some();
-            parts.push(paragraph(rank_of(is_likely_bug), error));
-        }
-        if let Some(message) = self.describe_message_before_crash() {
-            parts.push(paragraph(Rank::Cause, message));
-        }
-        parts.extend(self.quote_log(layout));
-        parts
-    }
-
-    /// Whether the recorded messages do not explain the failure, or first of all say that requests
-    /// timed out. They always explain a missed limit.
-    fn is_stderr_main_evidence(&self) -> bool {
-        !self.ranking().has_only_limits() && self.causes.first().is_none_or(|cause| cause.is_hang)
+        let findings = [
+            self.describe_stuck_goroutines(),
+            self.describe_logged_error(),
+            self.describe_message_before_crash(),
+        ];
+        let paragraphs = findings.iter().flatten().map(|text| layout.indented(text));
+        paragraphs.chain(self.quote_log(layout)).collect()
     }
 
     /// Describes the signs of a bug that matter even if a busy machine explains the failure: a
@@ -80,15 +48,19 @@ impl ExplainedRun {
 
     /// Names a node's log, and quotes an excerpt. Returns `None` if the run only missed a limit, or
     /// if stderr shows a race, stuck goroutines or an error, which say more.
-    pub fn quote_log(&self, layout: Layout) -> Option<Part> {
+    pub fn quote_log(&self, layout: Layout) -> Option<String> {
         let has_better_evidence = self.describe_race().is_some()
             || self.describe_stuck_goroutines().is_some()
-            || self.describe_logged_error().is_some();
+            || self.find_exception(Severity::Logged).is_some();
         if has_better_evidence || self.ranking().has_only_limits() {
             return None;
         }
 
         let log = self.find_troubled_log()?;
+        if self.describe_logged_error().is_some() && !log.excerpt.has_crash() {
+            return None;
+        }
+
         // This line bypasses the layout, because a path must not be wrapped, even at a space.
         let heading = format!("  {}'s log: {}", log.node, log.path.display());
         let mut text = strip_controls(&heading) + "\n";
@@ -97,14 +69,7 @@ impl ExplainedRun {
             let indent = QUOTE_INDENT + own_indent;
             text += &layout.paragraph(indent, indent + 2, line.trim_start());
         }
-
-        // Lines that may be harmless must not take the room of a timeline.
-        let rank = if self.is_stderr_main_evidence() || log.excerpt.has_complaint() {
-            Rank::Quote
-        } else {
-            Rank::Detail
-        };
-        Some(rank.of(text))
+        Some(text)
     }
 
     /// Quotes the last message that a node got before the uncaught error that is reported.

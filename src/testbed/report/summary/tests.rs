@@ -23,8 +23,12 @@ fn explain(options: &Options, counts: Counts, verdict: Verdict) -> ExplainedRun 
 
 impl ExplainedRun {
     fn verdict_text(&self, layout: Layout) -> String {
-        let parts = self.verdict_parts(layout).into_iter();
-        parts.map(|part| part.text).collect()
+        Screen {
+            figures: String::new(),
+            has_more: false,
+            ..self.screen(layout)
+        }
+        .to_string()
     }
 }
 
@@ -354,7 +358,7 @@ fn a_median_is_not_excused_if_the_values_that_met_no_stall_miss_it() {
 #[test]
 fn the_warning_about_stalls_names_the_limit_that_they_explain() {
     let text = measured(&frequent_stalls(), 2.0, 500, 900).verdict_text(BRIEF);
-    text.assert_contains("may explain the maximum latency, but not the failure. Even a brief");
+    text.assert_contains("may explain the maximum latency, but not the failure");
     text.assert_contains("\nFAIL: meets 3e; misses 3d: median");
 }
 
@@ -632,7 +636,7 @@ fn a_flood_fails_however_busy_the_machine_is() {
     run.causes = Vec::from_iter(unanalysed_flood(&run.counts, "trace"));
 
     let expected = "FAIL: n0 floods n1: it sent `copy` 3000 times; 1 request timed out\n";
-    run.verdict_text(BRIEF).assert_starts_with(expected);
+    run.verdict_text(BRIEF).assert_contains(expected);
     assert!(!run.ranking().may_be_repeated());
 }
 
@@ -645,6 +649,6 @@ fn a_run_that_proves_too_little_keeps_the_warning_that_says_why() {
     run.result.validity = Validity::NotValid;
     run.result.lacks_evidence = true;
 
-    let evidence = run.brief(BRIEF, BRIEF).evidence;
-    assert_eq!(evidence[0].text, "warning: T1 read no integer\n");
+    run.report(BRIEF)
+        .assert_contains("warning: stricter than Maelstrom: T1 read no integer\n");
 }

@@ -1,16 +1,10 @@
-//! The printed report: faults, metrics, a one-line summary, and the verdict.
+//! The printed report of one run.
 
-use super::{Layout, settings};
+use super::{Layout, Screen};
 use crate::explain::ExplainedRun;
-use crate::report::store::previous;
-use crate::run::options::Job;
 use crate::run::result::KindCounts;
-use crate::support::screen::{self, Rank};
 use crate::support::words::plural;
 use crate::workloads::Role;
-
-/// The lines that `test` adds: a blank one, and Maelstrom's last.
-const MAELSTROM_ENDING: usize = 2;
 
 impl ExplainedRun {
     /// The full report, for files.
@@ -18,50 +12,53 @@ impl ExplainedRun {
         self.report(Layout::FILE)
     }
 
-    /// The report, which ends with the verdict. The report of a failure is cut down to one screen,
-    /// unless the layout is verbose. Each section's [`Rank`] decides what is cut.
+    /// The report, without the paths of the run's files.
     pub fn report(&self, layout: Layout) -> String {
-        let mut sections = Vec::new();
-        // A run on the real Maelstrom has the metrics, but not the testbed's detailed counts.
-        let has_counts = !self.options.maelstrom;
-        if has_counts && !self.counts.faults.is_empty() {
-            sections.push(Rank::Aside.of(self.faults_table(layout)));
-        }
-        sections.push(Rank::Verdict.of(self.metrics_table(None, layout)));
-        if has_counts {
-            if layout.is_verbose {
-                let tables = [self.operations_table(), self.counters(layout)];
-                sections.extend(tables.map(|table| Rank::Verbose.of(table)));
-            }
-            let notes = self.notes();
-            let notes: String = notes.iter().map(|note| layout.sentence(note)).collect();
-            sections.push(Rank::Detail.of(self.summary(layout) + &notes));
-        }
-
-        sections.retain(|section| !section.text.is_empty());
-        for section in &mut sections {
-            section.text.push('\n');
-        }
-        sections.extend(self.verdict_parts(layout));
-        sections.push(screen::suggest_verbose());
-
-        if layout.is_verbose || self.exits_successfully() {
-            return screen::join_all(&sections);
-        }
-        screen::fit(&sections, self.count_surrounding_lines(layout))
+        self.screen(layout).to_string()
     }
 
-    /// The lines that the command prints around the report: the headline, the previous run's
-    /// figures, the report's path, and Maelstrom's ending.
-    fn count_surrounding_lines(&self, layout: Layout) -> usize {
-        let options = &self.options;
-        let headline = screen::height(&settings::headline(options, layout));
-        let ending = if options.job == Job::Test {
-            MAELSTROM_ENDING
-        } else {
-            0
-        };
-        headline + previous::reserved_lines(options) + 1 + ending
+    /// The sections of the [report](Self::report).
+    pub fn screen(&self, layout: Layout) -> Screen {
+        let stalls = self
+            .warn_about_figures()
+            .filter(|_| !self.are_stalls_blamed());
+        let stalls = stalls.map_or(String::new(), |text| layout.warning(&text));
+        Screen {
+            figures: self.figures(layout),
+            evidence: self.evidence(layout),
+            problems: stalls + &self.list_problems(layout),
+            verdict: self.format_verdict(layout),
+            commands: self.suggest_commands(layout),
+            has_more: self.fails() && !layout.is_verbose && !self.options.maelstrom,
+            paths: String::new(),
+        }
+    }
+
+    fn figures(&self, layout: Layout) -> String {
+        let mut sections = Vec::new();
+        // A failure's evidence names the faults that matter.
+        if !self.counts.faults.is_empty() && (layout.is_verbose || !self.fails()) {
+            sections.push(self.faults_table(layout));
+        }
+        sections.push(self.metrics_table(None, layout));
+
+        // A run on the real Maelstrom has the metrics, but not the testbed's detailed counts.
+        if !self.options.maelstrom {
+            if layout.is_verbose {
+                sections.extend([self.operations_table(), self.counters(layout)]);
+            }
+            // A failure has the notes on replies among its problems.
+            let notes = if self.fails() {
+                self.verdict.notes.clone()
+            } else {
+                self.notes()
+            };
+            let notes: String = notes.iter().map(|note| layout.sentence(note)).collect();
+            sections.push(self.summary(layout) + &notes);
+        }
+
+        sections.retain(|text| !text.is_empty());
+        sections.into_iter().map(|text| text + "\n").collect()
     }
 
     /// Counts the operations, the messages between nodes, and the items that went missing:
@@ -88,6 +85,11 @@ impl ExplainedRun {
 
     /// Observations that do not affect the verdict.
     pub fn notes(&self) -> Vec<String> {
+        [self.notes_on_replies(), self.verdict.notes.clone()].concat()
+    }
+
+    /// What is wrong with the nodes' replies, although Maelstrom would tolerate it.
+    pub(super) fn notes_on_replies(&self) -> Vec<String> {
         let mut notes = self.unusable_replies();
         let stricter = self.stricter_notes();
         // A passing run shows these as warnings instead.
@@ -95,7 +97,6 @@ impl ExplainedRun {
             let label = |note| format!("stricter than Maelstrom: {note}");
             notes.extend(stricter.iter().map(label));
         }
-        notes.extend(self.verdict.notes.iter().cloned());
 
         notes.retain(|note| !self.is_ranked(note));
         notes

@@ -1,15 +1,12 @@
-//! The end of the report: warnings, the verdict, and what went wrong.
+//! The end of the report: the verdict, and what to try next.
 
 use hubcast::workload::Name;
 
 use super::Layout;
 use super::reasons::Reason;
 use crate::explain::ExplainedRun;
-use crate::explain::causes::Cause;
-use crate::explain::causes::timeline::Timeline;
 use crate::run::options::Job;
 use crate::run::result::{Outcome, deciding, limits};
-use crate::support::screen::{Part, Rank};
 use crate::support::terminal::Style;
 use crate::support::words::{list, plural};
 use crate::world::nemesis::FaultType;
@@ -48,113 +45,53 @@ impl ExplainedRun {
         format!("{}: {summary}", self.outcome().label())
     }
 
-    /// The warnings and the verdict. A failed run also lists its other problems, their causes, and
-    /// the commands that trace them.
-    pub(super) fn verdict_parts(&self, layout: Layout) -> Vec<Part> {
-        let warn = |rank: Rank| move |text: String| rank.of(layout.warning(&text));
-        let mut parts = Vec::from_iter(self.stall_warning().map(warn(Rank::Cause)));
-        parts.extend(self.warnings().into_iter().map(warn(Rank::Detail)));
-        parts.extend(self.rank_reasons(layout));
-        for part in self.rank_missed_limits(layout) {
-            parts.push(part.rank.of(format!("\n{}", part.text)));
-        }
-
-        // Otherwise the causes appear among the warnings.
+    /// The warnings, and a `problem:` line for each reason but the verdict's.
+    pub fn list_problems(&self, layout: Layout) -> String {
+        let mut warnings = Vec::from_iter(self.blame_stalls());
+        warnings.extend(self.warnings());
         if self.fails() {
-            let paragraphs = self.paragraphs(layout);
-            let has_paragraphs = !paragraphs.is_empty() || !self.missed_limits.is_empty();
-            let space = if has_paragraphs { "\n" } else { "" };
-            parts.extend(paragraphs);
-            parts.push(Rank::Aside.of(space));
-
-            // The first command leads to whatever the screen has no room for.
-            let mut commands = self.trace_commands();
-            parts.extend(commands.next().map(|command| Rank::Cause.of(command)));
-            parts.extend(commands.map(|command| Rank::Aside.of(command)));
-        } else if let Some(text) = self.describe_cpu_usage() {
-            parts.push(Rank::Cause.of(layout.indented(&text)));
+            warnings.extend(self.notes_on_replies());
         }
-        parts
+        let mut text: String = warnings.iter().map(|it| layout.warning(it)).collect();
+
+        let (_, problems) = self.reasons();
+        let style = self.outcome().style();
+        text.extend(
+            problems
+                .iter()
+                .map(|it| layout.labeled(style, "problem", &it.text)),
+        );
+        text
     }
 
-    /// The causes with their indices, except for what may just follow from a busy machine.
-    pub(super) fn causes_to_show(&self) -> Vec<(usize, &Cause)> {
-        let delays = self.ranking().delays;
-        let causes = self.causes.iter().enumerate();
-        causes
-            .filter(|(_, cause)| !delays.explain_kind(cause.kind))
-            .collect()
+    /// The verdict's label and sentence.
+    pub fn format_verdict(&self, layout: Layout) -> String {
+        let (outcome, (summary, _)) = (self.outcome(), self.reasons());
+        layout.labeled(outcome.style(), outcome.label(), &summary)
     }
 
-    /// A cause's timeline. For a hang, the stuck goroutines replace it.
-    pub(super) fn timeline_of<'a>(&self, cause: &'a Cause) -> Option<&'a Timeline> {
-        let is_replaced = cause.is_hang && self.describe_stuck_goroutines().is_some();
-        cause.timeline.as_ref().filter(|_| !is_replaced)
-    }
+    /// What follows a failure's verdict: whether Maelstrom would disagree, and how to trace it.
+    pub(super) fn suggest_commands(&self, layout: Layout) -> String {
+        if !self.fails() {
+            return String::new();
+        }
 
-    pub(super) fn trace_commands(&self) -> impl Iterator<Item = String> {
-        self.causes_to_show()
-            .into_iter()
+        let mut text = self.compare_with_maelstrom(layout).unwrap_or_default();
+        let causes = self.causes_to_show().into_iter();
+        let commands = causes
             .map(|(_, cause)| &cause.command)
-            .chain(&self.trace_command)
-            .map(|command| format!("trace:  {command}\n"))
-    }
-
-    /// Each cause with its timeline, then the findings in stderr and the closing remarks. A blank
-    /// line precedes each paragraph.
-    fn paragraphs(&self, layout: Layout) -> Vec<Part> {
-        let mut parts = Vec::new();
-        for (position, (index, cause)) in self.causes_to_show().into_iter().enumerate() {
-            // The screen has room for the evidence of one cause.
-            let rank = |rank| if position == 0 { rank } else { Rank::Aside };
-            let sentence = self.describe_cause(index, layout);
-            parts.extend(sentence.map(|text| rank(Rank::Cause).of(text)));
-
-            if let Some(timeline) = self.timeline_of(cause) {
-                let facts: String = timeline.fact_texts(layout.width).collect();
-                parts.push(rank(Rank::Rows).of(timeline.rows_text(layout.width)));
-                parts.push(rank(Rank::Detail).of(facts));
-            }
-        }
-        parts.extend(self.findings_in_stderr(layout));
-        parts.extend(self.closing_paragraphs(layout));
-
-        parts.retain(|part| !part.text.is_empty());
-        for part in &mut parts {
-            part.text.insert(0, '\n');
-        }
-        parts
-    }
-
-    /// Formats a cause as a paragraph, unless the verdict already quotes it.
-    pub(super) fn describe_cause(&self, index: usize, layout: Layout) -> Option<String> {
-        let text = self.omit_quoted_exception(&self.causes[index].to_string(), self.fails());
-        (!self.is_quoted(index)).then(|| layout.indented(&text))
-    }
-
-    /// What follows the causes: the CPU time of busy nodes, histories that are not linearizable,
-    /// and whether Maelstrom would disagree.
-    pub(super) fn closing_paragraphs(&self, layout: Layout) -> Vec<Part> {
-        let mut paragraphs = Vec::new();
-        if let Some(cpu_usage) = self.describe_cpu_usage() {
-            paragraphs.push(Rank::Cause.of(layout.indented(&cpu_usage)));
-        }
-
-        for violation in &self.verdict.linearizability_violations {
-            let text: String = violation
-                .text()
-                .lines()
-                .map(|line| format!("  {line}\n"))
-                .collect();
-            paragraphs.push(Rank::Detail.of(text));
-        }
-
-        paragraphs.extend(self.compare_with_maelstrom(layout));
-        paragraphs
+            .chain(&self.trace_command);
+        let count = if layout.is_verbose { usize::MAX } else { 1 };
+        text.extend(
+            commands
+                .take(count)
+                .map(|command| format!("trace:  {command}\n")),
+        );
+        text
     }
 
     /// A paragraph for a failed run that Maelstrom would or might accept.
-    fn compare_with_maelstrom(&self, layout: Layout) -> Option<Part> {
+    fn compare_with_maelstrom(&self, layout: Layout) -> Option<String> {
         // The comparison would distract from a busy machine, a flood or unread input.
         if self.ranking().is_spoilt_by_stalls() || self.input_cause().is_some() {
             return None;
@@ -164,13 +101,13 @@ impl ExplainedRun {
             let text = "Only the last partition cost data. It outlasts the requests, which is \
                         stricter than Fly.io's run. For the official one:";
             let command = self.options.official_command();
-            Some(Rank::Cause.of(format!("{}    {command}\n", layout.indented(text))))
+            Some(format!("{}test:   {command}\n", layout.indented(text)))
         } else if self.lacks_evidence && self.is_available() {
             let text = "Maelstrom would accept this run anyway, because its rules are less strict.";
-            Some(Rank::Detail.of(layout.indented(text)))
+            Some(layout.indented(text))
         } else if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
             let text = "Maelstrom may accept this run, because it only checks the very last read.";
-            Some(Rank::Detail.of(layout.indented(text)))
+            Some(layout.indented(text))
         } else {
             None
         }

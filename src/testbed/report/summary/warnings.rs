@@ -5,9 +5,8 @@ use std::time::Duration;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::run::options::Job;
-use crate::run::result::Validity;
 use crate::support::words::{duration, plural};
-use crate::workloads::{FindingKind, Rule};
+use crate::workloads::FindingKind;
 use crate::world::nemesis::FaultType;
 
 /// How long an ack may take, on top of the round trip. The star's takes one second.
@@ -23,6 +22,7 @@ impl ExplainedRun {
         if !fails {
             warnings.extend(self.describe_uncaught_exception());
         }
+        warnings.extend(self.counts.unfinished_line.clone());
         warnings.extend(self.describe_flood());
         warnings.extend(self.describe_excess_messages());
 
@@ -188,17 +188,6 @@ impl ExplainedRun {
         (!is_said).then(|| flood.to_string())
     }
 
-    /// What only the stricter rules object to, in a run that fails with nothing to show for it. That
-    /// may be why it proves too little.
-    pub fn describe_unchecked_replies(&self) -> Vec<String> {
-        let is_unexplained = self.validity == Validity::NotValid && self.causes.is_empty();
-        if is_unexplained && !self.options.is_strict() {
-            self.verdict.problems.select(&[Rule::Stricter])
-        } else {
-            Vec::new()
-        }
-    }
-
     /// Warns if the nodes send far more messages than any protocol needs.
     pub(super) fn describe_excess_messages(&self) -> Option<String> {
         if self.counts.flood.is_some() || self.input_cause().is_some() {
@@ -206,14 +195,11 @@ impl ExplainedRun {
         }
 
         let count = self.messages_per_op?;
-        let nodes = self.options.nodes.count as f64;
-        let all_to_all = nodes * (nodes - 1.0);
-        self.has_excess_messages().then(|| {
+        // A missed limit has its own sentence and breakdown.
+        let is_said = self.ranking().has(FindingKind::TooManyMessages);
+        (self.has_excess_messages() && !is_said).then(|| {
             let breakdown: String = self.breakdown.iter().map(|it| format!("; {it}")).collect();
-            format!(
-                "{count:.0} messages per operation; {all_to_all} are enough for each node to send \
-                 each operation to all others{breakdown}"
-            )
+            format!("{count:.0} messages per operation{breakdown}")
         })
     }
 

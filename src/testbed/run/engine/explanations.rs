@@ -42,7 +42,15 @@ impl Engine<'_> {
         if lacks_replies {
             self.counts.busy_nodes = self.host.busy_nodes();
             self.counts.stopped_readers = self.host.stopped_readers();
+            self.counts.unfinished_line = self.counts.timeouts.iter().find_map(|timeout| {
+                let (name, clause) = (
+                    &self.node_ids[timeout.node],
+                    self.host.partial_line(timeout.node),
+                );
+                (!clause.is_empty()).then(|| format!("requests to {name} timed out{clause}"))
+            });
         }
+
         for &node in &self.counts.busy_nodes {
             self.recording.record(now, RunEvent::Busy { node })?;
         }
@@ -92,7 +100,7 @@ impl Engine<'_> {
         let separator = if has_quote { "\n" } else { "; " };
         let mut text = format!("{name} {}{separator}{exit_report}", failure.text);
         if failure.kind.is_fatal_to_reader() {
-            text += "\nMaelstrom stops reading a node's output after such a line";
+            text += "\nMaelstrom can stop reading a node's output after such a line";
         }
         text += &self.describe_likely_causes(node, &failure, &exit_report);
 

@@ -36,9 +36,20 @@ pub struct Outputs {
     pub ignored: BTreeMap<usize, String>,
 }
 
-/// The start of a line, as text.
-fn quote(line: &[u8]) -> Cow<'_, str> {
-    String::from_utf8_lossy(&line[..line.len().min(MAX_QUOTED)])
+/// A line as text. A long one keeps its start, and the place of its JSON error or else its end.
+fn quote(line: &[u8]) -> String {
+    let error = Json::parse_nested(line, MAX_DEPTH).err();
+    let place = error.map_or(line.len(), |error| error.at + MAX_QUOTED / 4);
+    let end = place.max(MAX_QUOTED).min(line.len());
+
+    let mut shown = line[..end].to_vec();
+    if end > MAX_QUOTED {
+        shown.splice(MAX_QUOTED / 2..end - MAX_QUOTED / 2, *b" ... ");
+    }
+    if end < line.len() {
+        shown.extend(b" ...");
+    }
+    String::from_utf8_lossy(&shown).into_owned()
 }
 
 /// Builds the failure for a malformed line, quoting it on a separate line.
@@ -48,10 +59,10 @@ pub fn malformed(node: usize, what: &str, line: &[u8]) -> Failure {
 
 /// Builds the failure for any line that Maelstrom cannot deliver. `problem` follows the node's name.
 pub fn invalid_line(node: usize, problem: &str, line: &[u8]) -> Failure {
-    let start = quote(line);
+    let quoted = quote(line);
     let mut text = problem.to_owned();
-    if !start.trim().is_empty() {
-        text += &format!("\nthe line was: {}", start.trim_end());
+    if !quoted.trim().is_empty() {
+        text += &format!("\nthe line was: {}", quoted.trim_end());
     }
     Failure::of(node, text).with_kind(FailureKind::MalformedLine)
 }
@@ -69,7 +80,7 @@ impl Engine<'_> {
                 let name = &self.node_ids[src];
                 let reason = format!("{name} {failure}");
                 let trigger = Trigger::Malformed {
-                    line: quote(line).into_owned(),
+                    line: quote(line),
                     problem: failure.text,
                 };
                 self.ignore_node(now, src, &reason, trigger)
@@ -96,7 +107,7 @@ impl Engine<'_> {
         let at = seconds(self.displayed_time(now));
         let name = &self.node_ids[node];
         let text =
-            format!("Maelstrom would stop reading {name}'s output at {at}, because {reason}");
+            format!("{reason}; that can make Maelstrom stop reading {name}'s output at {at}");
 
         // The report lists these one per line.
         let finding = Finding::new(trigger.finding_kind(), text.replace('\n', "; "));
@@ -203,6 +214,7 @@ fn check_envelope(src: usize, line: &[u8], json: &Json<'_>) -> Result<(), Failur
     let is_known = |key: &str| ["id", "src", "dest", "body"].contains(&key);
     let members = json.as_object().unwrap_or_default();
     if let Some((key, _)) = members.iter().find(|(key, _)| !is_known(key)) {
+        let key = clip(key);
         let what = format!("it has the key {key}, but only id, src, dest and body are allowed");
         return Err(malformed(src, &what, line));
     }
@@ -270,6 +282,17 @@ fn replace_lone_surrogates(line: &[u8]) -> Cow<'_, [u8]> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_line_is_quoted_where_it_goes_wrong() {
+        let numbers = "1,".repeat(500);
+        let quoted = quote(format!("[{numbers}oops,{numbers}1]").as_bytes());
+        assert!(
+            quoted.starts_with("[1,") && quoted.contains(",oops,"),
+            "{quoted}"
+        );
+        assert_eq!(quoted.matches(" ...").count(), 2, "{quoted}");
+    }
 
     /// The JSON that Maelstrom reads from this line.
     fn read(line: &[u8]) -> Result<String, JsonError> {

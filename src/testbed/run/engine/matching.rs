@@ -218,7 +218,10 @@ impl Engine<'_> {
         let text = match (misdirected, type_of(body).unwrap_or("message")) {
             (Some(reply), _) => reply.text,
             (None, "init_ok") => {
-                format!("sent a second init_ok to {dest}, which had closed after the first")
+                format!(
+                    "sent a second init_ok to {dest}, which had closed after the first (Go's library \
+                 already replies to init; in Maelstrom, an immediate second one is a race)"
+                )
             }
             (None, kind) => {
                 let kind = clip(kind);

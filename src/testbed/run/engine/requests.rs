@@ -351,13 +351,9 @@ impl Engine<'_> {
         });
         self.count_timeout(operation, unmatched.as_deref());
 
-        // Without its final reply, a node's state goes unchecked, so note a problem. The likely
-        // reason is an unmatched reply, or else any output that the node left without a newline.
+        // Without its final reply, a node's state goes unchecked, so note a problem.
         if is_final {
-            let likely_reason = match unmatched {
-                Some(reply) => format!(": {reply}"),
-                None => self.host.partial_line(node),
-            };
+            let likely_reason = unmatched.map_or(String::new(), |reply| format!(": {reply}"));
             self.note_final_timeout(node, kind, &likely_reason);
         }
         self.record_setback(now, operation, Setback::Timeout, |_| ())?;

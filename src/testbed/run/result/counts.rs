@@ -212,6 +212,8 @@ pub struct Counts {
     /// The periods when the testbed could not keep up with the nodes' output, although they left
     /// it enough CPU time.
     pub backlogs: Vec<Range<Instant>>,
+    /// A sentence about output without a line break, if a node with timeouts left any at the end.
+    pub unfinished_line: Option<String>,
     /// `None` for nodes in memory, and where it cannot be measured.
     pub cpu: Option<CpuUsage>,
     /// The nodes that were computing or waiting for a CPU at the end. Only measured if replies are

@@ -87,16 +87,15 @@ impl RunResult {
     /// The findings that decide the run.
     pub fn ranking(&self) -> Ranking {
         let mut ranking = Ranking::new(self.findings(), &self.delays());
-        if self.is_overloaded() {
+        if self
+            .counts
+            .cpu
+            .as_ref()
+            .is_some_and(|cpu| cpu.is_bottleneck())
+        {
             ranking.lead_with_messages();
         }
         ranking
-    }
-
-    /// Whether the nodes filled the CPUs, or wrote more than the testbed could read.
-    pub fn is_overloaded(&self) -> bool {
-        let cpu = self.counts.cpu.as_ref();
-        cpu.is_some_and(|cpu| cpu.is_bottleneck()) || !self.counts.backlogs.is_empty()
     }
 
     /// The run's verdict.

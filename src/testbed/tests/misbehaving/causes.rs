@@ -63,9 +63,9 @@ const CASES: &[Case] = &[
             let copies = [delta.line, b"\n"].concat().repeat(200);
             Effect::Deliver(copies.trim_ascii().into())
         }),
-        runs: &[maelstrom(ALL, "test -w broadcast").passes_with(&[
-            "warning: * messages per operation; 20 are enough for each node to send each operation",
-        ])],
+        runs: &[
+            maelstrom(ALL, "test -w broadcast").passes_with(&["warning: * messages per operation"])
+        ],
     },
     Case {
         behaviour: "exits at a broadcast",

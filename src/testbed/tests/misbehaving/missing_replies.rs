@@ -38,7 +38,7 @@ const CASES: &[Case] = &[
                 "workload broadcast --nemesis partition --time-limit 7 --rate 100",
             )
             .passes_with(&[
-                "warning: requests to n1: Like Maelstrom, the testbed ignored n1's output from ",
+                "warning: requests to n1: n1 replied to ",
             ]).slow(),
             strict("n1", "partition --accidents no --time-limit 7 --rate 100").fails_with(&[
                 " when the client had already given up; Maelstrom would stop reading its output",

@@ -13,7 +13,7 @@ const CASES: &[Case] = &[
         runs: &[
             maelstrom("n1", "efficient").fails_with(&[
                 "n1 sent a second init_ok to c* (the client that sent init), which had closed",
-                "Maelstrom stops reading a node's output after such a line",
+                "Maelstrom can stop reading a node's output after such a line",
             ]),
             maelstrom("n1", "efficient --accidents no").passes_with(&["n1 sent a second init_ok"]),
             strict("n1", "efficient --accidents no").fails_with(&["n1 sent a second init_ok"]),
@@ -23,7 +23,7 @@ const CASES: &[Case] = &[
         behaviour: "repeats its init_ok during the load",
         bug: Stateful(repeat_init_ok_after_read),
         runs: &[maelstrom(ALL, "test -w broadcast --rate 50")
-            .fails_with(&["FAIL: *the testbed ignored n*, because n* sent a second init_ok"])],
+            .fails_with(&["FAIL: n* sent a second init_ok*is a race*the testbed ignored n"])],
     },
     Case {
         behaviour: "sends another message to the client of init",

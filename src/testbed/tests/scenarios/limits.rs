@@ -27,7 +27,7 @@ fn run_edited(args: &str, edit: impl FnOnce(&mut RunResult)) -> ExplainedRun {
 fn too_many_hops_name_the_challenge_and_the_topology() {
     let run = run_edited("--bin flood --topology line --time-limit 10", |_| ());
     run.verdict_line()
-        .assert_contains_all(&["FAIL: misses 3d: median latency of ", "; misses 3e: median"]);
+        .assert_starts_with("FAIL: misses 3d and 3e: median latency of ");
     run.missed_limits[0].assert_contains_all(&[
         "a typical value took 1",
         "0.0 ms held per hop",
@@ -115,4 +115,13 @@ fn the_start_of_a_recording_serves_as_a_sample() {
         assert!(run.messages.last().unwrap().sent.time < end);
         assert!(run.operations.iter().all(|it| it.node.is_some()));
     });
+}
+
+#[test]
+fn a_challenge_that_only_the_maximum_misses_is_explained_too() {
+    let run = run_edited("--bin flood --topology line --time-limit 10", |result| {
+        result.stable_latency = Some(Quantiles::from_array([0, 500, 900, 900, 2396]));
+    });
+    run.missed_limits[0].assert_starts_with("a typical value took ");
+    run.missed_limits[1].assert_contains(" slowest value");
 }

@@ -6,6 +6,7 @@
 //! timeouts, indefinite errors and malformed replies.
 
 use hubcast::json::{Json, Object};
+use hubcast::message::clip;
 
 use crate::support::rng::Rng;
 use crate::workloads::{
@@ -14,6 +15,8 @@ use crate::workloads::{
 
 #[derive(Debug, Default)]
 pub struct Echo {
+    /// The [`Verdict::wrong_echoes`].
+    wrong: Vec<[Json<'static>; 2]>,
     problems: Problems,
 }
 
@@ -50,6 +53,8 @@ impl Load for Echo {
         };
         let (node, sent) = (&operation.node, operation.field("echo"));
         if reply != sent {
+            self.wrong.push([sent, body].map(Json::to_static));
+            let reply = clip(&reply.to_string());
             let text = format!("{node} replied to the echo of {sent} with {reply}");
             self.report(AnomalyKind::WrongEcho, operation, text);
         }
@@ -58,6 +63,8 @@ impl Load for Echo {
 
     fn handle_rejection(&mut self, operation: &Operation, code: i64) {
         let sent = operation.field("echo");
+        // In Maelstrom, an operation that fails keeps its own value.
+        self.wrong.push([sent, sent].map(Json::to_static));
         let text = format!(
             "the echo of {sent} failed with definite error {code}, but every echo must succeed"
         );
@@ -71,7 +78,10 @@ impl Load for Echo {
     }
 
     fn verdict(&self) -> Verdict {
-        self.problems.verdict()
+        Verdict {
+            wrong_echoes: self.wrong.clone(),
+            ..self.problems.verdict()
+        }
     }
 }
 

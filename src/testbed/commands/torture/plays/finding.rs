@@ -7,11 +7,10 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::{self, Cause, Explanation, ending};
 use crate::nodes::diagnosis::Diagnosis;
 use crate::recording::reader::{Files, Operation, Recorded};
-use crate::report::summary::{Brief, Layout};
+use crate::report::summary::Layout;
 use crate::run::result::{Outcome, Ranking};
 use crate::story::Subject;
 use crate::support::failure::Failure;
-use crate::support::screen::{self, Part, Rank};
 use crate::torture::stories::BuiltIn;
 use crate::workloads::FindingKind;
 use crate::workloads::errors::find_error;
@@ -22,7 +21,7 @@ pub struct Finding {
     /// What went wrong, in one sentence.
     pub summary: String,
     /// The messages behind it, or the details of a crash.
-    pub evidence: Vec<Part>,
+    pub evidence: String,
     /// The same with a diagram and nothing left out, if there is anything to show.
     pub trace: Option<String>,
     /// What is wrong, but would not fail the story by itself.
@@ -80,9 +79,7 @@ impl Finding {
 
     /// The finding for a node that ended the story early, for example by crashing.
     pub fn abort(failure: &Failure) -> Finding {
-        let layout = Layout::for_terminal();
-        let (reason, mut evidence) = Brief::split_abort(failure, layout);
-        evidence.insert(0, Rank::Cause.of(layout.sentence(reason)));
+        let evidence = Layout::for_terminal().sentence(&failure.text);
         let summary = format!("n{} aborted the story", failure.node.unwrap_or_default());
         let ranking = Ranking::of_abort(failure);
         let symptom = match ranking.outcome() {
@@ -98,7 +95,7 @@ impl Finding {
     fn new(symptom: Symptom, summary: String, ranking: &Ranking) -> Finding {
         Finding {
             summary,
-            evidence: Vec::new(),
+            evidence: String::new(),
             trace: None,
             warnings: Vec::new(),
             symptom,
@@ -143,14 +140,15 @@ fn explain_failure(
     let symptom = find_symptom(story, result, &run);
     let item = find_failed_item(result, &run);
     let layout = Layout::for_terminal();
-    let stderr = result.quote_stderr(layout);
+    let mut stderr = result.findings_in_stderr(layout);
+    stderr.extend(result.describe_race().map(|text| layout.warning(&text)));
 
     let full = explain_item(result, &run, item.as_deref());
     let mut trace = full.map_or(String::new(), |explanation| explanation.text(&run));
-    trace.extend(stderr.iter().map(|part| part.text.as_str()));
+    trace += &stderr;
 
-    // Explain the item again, this time briefly enough for one screen.
-    run.timeline_lines = Some(screen::TIMELINE_LINES);
+    // Explain the item again, this time briefly.
+    run.has_brief_timelines = true;
     let brief = explain_item(result, &run, item.as_deref());
 
     Finding {
@@ -178,24 +176,21 @@ fn explain_item(
 fn collect_evidence(
     result: &ExplainedRun,
     explanation: Option<Explanation>,
-    stderr: Vec<Part>,
+    stderr: String,
     layout: Layout,
-) -> Vec<Part> {
-    let indented = |text: &str| Rank::Cause.of(layout.indented(text));
-    let mut evidence = Vec::new();
-
-    if let Some(explanation) = explanation {
+) -> String {
+    let mut evidence = explanation.map_or(String::new(), |explanation| {
         let cause = Cause::new(explanation, "");
-        let sentence = indented(&cause.to_string());
-        evidence.extend(result.show_cause(&cause, Some(sentence), layout));
-    }
-    evidence.extend(stderr);
-    if let Some(cpu_usage) = result.describe_cpu_usage() {
-        evidence.push(indented(&cpu_usage));
-    }
-    if let Some(flood) = result.describe_flood() {
-        evidence.push(Rank::Cause.of(layout.warning(&flood)));
-    }
+        result.show_cause(&cause, &layout.indented(&cause.to_string()), layout)
+    });
+
+    evidence += &stderr;
+    evidence.extend(
+        result
+            .describe_cpu_usage()
+            .map(|text| layout.indented(&text)),
+    );
+    evidence.extend(result.describe_flood().map(|text| layout.warning(&text)));
     evidence
 }
 

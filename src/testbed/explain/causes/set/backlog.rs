@@ -112,8 +112,8 @@ mod tests {
     fn a_value_that_is_still_queued_is_not_called_never_sent() {
         let behind = conclusion(&send_at(&[1000, 2000, 3000, 4000, 5000]));
         behind.assert_contains("n0 received it at 0.006 s, but had fallen behind");
-        behind.assert_lacks("never");
+        behind.assert_lacks("had not sent");
 
-        conclusion(&send_at(&[10, 20, 30, 40, 1500])).assert_contains("but never sent it");
+        conclusion(&send_at(&[10, 20, 30, 40, 1500])).assert_contains("but had not sent it");
     }
 }

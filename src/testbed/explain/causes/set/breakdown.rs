@@ -9,7 +9,7 @@ use hubcast::json::Json;
 use super::Values;
 use super::retransmissions::find_origins_of_values;
 use crate::recording::reader::Message;
-use crate::support::words::{duration, join, plural};
+use crate::support::words::{duration, join};
 use crate::workloads::quantile;
 
 /// The maximum number of message types to name.
@@ -64,8 +64,6 @@ pub struct MessageBreakdown {
     /// How many values the average message with values had, and how many of them were new.
     mean_values: f64,
     mean_new: f64,
-    /// How many nodes the average node sent values to.
-    mean_peers: f64,
     /// The median time from a message to its first repeat.
     repeat_delay: Duration,
     round_trip: Duration,
@@ -87,7 +85,6 @@ impl MessageBreakdown {
             values: values.items.len(),
             mean_values: mean_of(&cargoes, |cargo| cargo.values),
             mean_new: mean_of(&cargoes, |cargo| cargo.new),
-            mean_peers: values.links.len() as f64 / run.nodes.len().max(1) as f64,
             repeat_delay: find_repeat_delay(&run.messages, &originals),
             round_trip,
             is_exact: values.are_recognised(),
@@ -158,16 +155,14 @@ impl MessageBreakdown {
         }
     }
 
-    /// Says to how many nodes a node sent values, and how many went into one message.
+    /// Says how many values went into one message.
     fn describe_messages(&self) -> String {
-        let peers = plural(self.mean_peers.round() as usize, "other");
-        let cargo = if self.mean_values < 1.05 {
-            "one per message".into()
+        let (values, new) = (self.mean_values, self.mean_new);
+        if values < 1.05 {
+            "Values travelled one per message".into()
         } else {
-            let (values, new) = (self.mean_values, self.mean_new);
-            format!("{values:.1} per message, of which {new:.1} were new")
-        };
-        format!("The average node sent values to {peers}, {cargo}")
+            format!("Values travelled {values:.1} per message, of which {new:.1} were new")
+        }
     }
 
     /// The `results.json` entry: the summary sentence and the message count for each purpose.
@@ -315,8 +310,7 @@ mod tests {
             "of the 7.00 messages per operation, 2.00 delivered a new value, 1.00 sent values \
              straight back to their sender, 1.00 repeated an earlier message, typically after 50 \
              ms (a round trip takes 40 ms), 1.00 were redundant (another route was faster), 1.00 \
-             were replies, 1.00 carried no value (ping). The average node sent values to 1 \
-             other, 2.0 per message, of which 0.8 were new"
+             were replies, 1.00 carried no value (ping). Values travelled 2.0 per message, of which 0.8 were new"
         );
     }
 

@@ -1,7 +1,8 @@
 //! Finds where a lost value stopped spreading.
 //!
 //! Every sentence is a fact from the recording, so we search all the mentions before claiming that
-//! a value was never sent. Each sentence comes with a [failure](Explanation::failure), such as "not
+//! a value was not sent. That holds only up to the final reads, since a slow timer looks just like a
+//! missing one. Each sentence comes with a [failure](Explanation::failure), such as "not
 //! passed on", by which the report groups lost values.
 
 use std::collections::BTreeSet;
@@ -84,7 +85,7 @@ impl<'a> Spread<'a> {
         }
 
         if !self.run.has_server_traffic() {
-            let text = format!("the nodes sent no messages, so it never left {origin}.");
+            let text = format!("the nodes sent no messages, so it did not leave {origin}.");
             return fail("no messages between nodes", text);
         }
 
@@ -183,7 +184,10 @@ impl<'a> Spread<'a> {
     /// Explains why one `node` is missing the value. The resulting [`Lead`] also says how far the
     /// value got towards that node and when, so that the caller can choose among several nodes.
     fn follow_to(&self, node: usize) -> Lead {
-        let received = self.last_receipt(node, &self.carriers);
+        let end = self.find_end(node);
+        let mut carriers = self.carriers.clone();
+        carriers.retain(|&index| self.run.messages[index].sent < end);
+        let received = self.last_receipt(node, &carriers);
         let killed = received.and_then(|at| self.run.next_kill(node, at));
         if received.is_some() && killed.is_none() {
             return self.explain_received(node);
@@ -194,7 +198,7 @@ impl<'a> Spread<'a> {
         let since = killed.unwrap_or_default();
         let attempts: Vec<&Message<'_>> = self
             .messages_to(node, &self.mentions)
-            .filter(|each| each.sent >= since)
+            .filter(|each| (since..end).contains(&each.sent))
             .collect();
         // The explanation points to the sender of the last attempt, or else to the node itself.
         let last_link = attempts.last().and_then(|last| last.link());
@@ -207,7 +211,9 @@ impl<'a> Spread<'a> {
 
         // An attempt arrived, but had the value in a field that the node may ignore. For
         // comparison, also say how many of the values that the node received it did return.
-        if let Some((at, message)) = self.find_mention(node, since) {
+        if let Some((at, message)) = self.find_mention(node, since)
+            && message.sent < end
+        {
             let (failure, mut text) = self.describe_delivery(node, at, Some(message));
             text += &self.values.describe_returned(node, Receipt::Mentioned);
             return lead(Progress::Sent, at, failure, text);
@@ -215,7 +221,7 @@ impl<'a> Spread<'a> {
 
         // There were attempts, but none arrived.
         if let Some(first) = attempts.first() {
-            let text = self.describe_attempts(self.name(node), &attempts);
+            let text = self.describe_attempts(node, &attempts);
             let failure = "dropped and not sent again";
             return lead(Progress::Sent, first.sent, failure, text);
         }
@@ -228,6 +234,38 @@ impl<'a> Spread<'a> {
             }
             None => self.explain_never_sent(node),
         }
+    }
+
+    /// When the last read of a node that is missing the value began, whether or not it succeeded.
+    fn find_end(&self, node: usize) -> Mark {
+        let mut operations = self.run.operations.iter();
+        let last = operations.rfind(|it| it.node == Some(node) && it.kind == "read");
+        last.map_or(self.last_reads[&node].begun, |read| read.begun)
+    }
+
+    /// Says up to when something did not happen: "by the final read at 33.000 s".
+    fn describe_end(&self, node: usize) -> String {
+        format!("by the final read at {}", seconds(self.find_end(node).time))
+    }
+
+    /// Describes a peer that sent the value to `node` once the final reads had begun.
+    fn describe_late_sender(&self, node: usize) -> Option<String> {
+        let end = self.find_end(node);
+        let (src, _) = self
+            .messages_to(node, &self.mentions)
+            .find(|it| it.sent > end)?
+            .link()?;
+        let last = self
+            .values
+            .traffic
+            .sent(src, None)
+            .iter()
+            .rfind(|it| it.sent < end)?;
+
+        let (name, since) = (self.name(src), seconds(last.sent.time));
+        Some(format!(
+            " {name} sent its peers nothing from {since} until the final reads, and only then sent it."
+        ))
     }
 
     /// Describes a node that last `received` the value before it was `killed`.
@@ -243,7 +281,8 @@ impl<'a> Spread<'a> {
         let name = self.name(node);
         let (at, killed) = (seconds(first.time), seconds(killed.time));
         format!(
-            "{name} received it at {at} and was killed at {killed}. It was never retransmitted."
+            "{name} received it at {at} and was killed at {killed}. It had not been retransmitted {}.",
+            self.describe_end(node)
         )
     }
 
@@ -323,14 +362,17 @@ impl<'a> Spread<'a> {
     }
 
     /// Explains the case where the value was never sent to this node: "n1 received it at 0.320 s in
-    /// {"value":6}, but never sent it to any node."
+    /// {"value":6}, but had not sent it to any node by the final read at 0.900 s."
     ///
     /// The sentence is about the first *peer* to get the value and keep it, where a peer is a node
     /// that sends other values to `node`. Without such a peer, it says where the value did arrive.
     fn explain_never_sent(&self, node: usize) -> Lead {
         let Some((peer, arrival)) = self.find_first_peer_with_value(node) else {
             let (holders, name) = (self.run.names(self.arrivals.keys()), self.name(node));
-            let text = format!("it only reached {holders}, and was never sent to {name}.");
+            let text = format!(
+                "it only reached {holders}, and had not been sent to {name} {}.",
+                self.describe_end(node)
+            );
             return Lead {
                 progress: Progress::Unconnected,
                 at: self.operation.begun.time,
@@ -366,8 +408,13 @@ impl<'a> Spread<'a> {
         let body = arrival.message.map_or(String::new(), |index| {
             format!(" in {}", payload(&self.run.messages[index]))
         });
-        let next = self.describe_next(peer, skipped, arrival.at);
-        let text = format!("{name} received it at {at}{body}, but never sent it to {to}.{next}");
+        let next = self
+            .describe_late_sender(node)
+            .unwrap_or_else(|| self.describe_next(peer, skipped, arrival.at));
+        let by_end = self.describe_end(node);
+        let text = format!(
+            "{name} received it at {at}{body}, but had not sent it to {to} {by_end}.{next}"
+        );
         lead("not passed on", text)
     }
 
@@ -414,8 +461,15 @@ impl<'a> Spread<'a> {
         let Some(last) = self.values.traffic.sent(src, dest).last() else {
             return String::new();
         };
-        let is_unanswered =
-            last.body.get("msg_id").is_some() && self.run.find_reply(last).is_none();
+        // A missing reply is news only if the node's first such message got one.
+        let first = self
+            .values
+            .traffic
+            .sent(src, None)
+            .iter()
+            .find(|it| it.kind() == last.kind());
+        let is_unanswered = first.is_some_and(|first| self.run.find_reply(first).is_some())
+            && self.run.find_reply(last).is_none();
         let reply = if is_unanswered {
             ", which got no reply"
         } else {
@@ -434,10 +488,11 @@ impl<'a> Spread<'a> {
         format!("`{}` {} to {to} at {at}", message.kind(), payload(message))
     }
 
-    /// Describes the attempts to send the value to the node `name`. There is at least one, and none
-    /// arrived: "n1 sent it to n2 at 0.320 s, but a partition dropped the message. It was never
-    /// retransmitted, even after the partition healed at 0.500 s."
-    fn describe_attempts(&self, name: &str, attempts: &[&Message<'_>]) -> String {
+    /// Describes the attempts to send the value to `node`. There is at least one, and none arrived:
+    /// "n1 sent it to n2 at 0.320 s, but a partition dropped the message. It had not been
+    /// retransmitted by the final read at 0.900 s, although the partition healed at 0.500 s."
+    fn describe_attempts(&self, node: usize, attempts: &[&Message<'_>]) -> String {
+        let (name, by_end) = (self.name(node), self.describe_end(node));
         let last = attempts[attempts.len() - 1];
         let senders: BTreeSet<Party> = attempts.iter().map(|each| each.src).collect();
         let senders = list(senders.iter().map(|sender| self.run.name(*sender)));
@@ -449,33 +504,33 @@ impl<'a> Spread<'a> {
         // For example, the subject is "a partition", its verb in the past tense is "dropped", and
         // `fault_ended` is "the partition healed".
         let DropCause { subject, past, .. } = &cause;
-        let even_after = match &cause.end {
-            Some((at, fault_ended)) => format!(", even after {fault_ended} at {}", seconds(*at)),
+        let although = match &cause.end {
+            Some((at, fault_ended)) => format!(", although {fault_ended} at {}", seconds(*at)),
             None => String::new(),
         };
 
+        let late_sender = self.describe_late_sender(node);
         if attempts.len() > 1 {
-            let count = times(attempts.len());
-            let no_retries = match cause.end {
-                Some(_) => ", and there were no more retries",
-                None => "",
-            };
+            let (count, late_sender) = (times(attempts.len()), late_sender.unwrap_or_default());
             return format!(
                 "{senders} sent it to {name} {count}, and none arrived; {subject} {past} the last \
-                 attempt at {at}{no_retries}{even_after}."
+                 attempt at {at}. No other had followed {by_end}{although}.{late_sender}"
             );
         }
 
         // `count_never_retried` counts the run's dropped messages if the nodes retried none of
         // them. It returns `None` if the nodes do retry; then quote what this sender sent instead.
         let context = match (self.values.count_never_retried(), last.link()) {
-            (Some(count @ 2..), _) => format!(" None of the {count} dropped messages was retried."),
+            (Some(count @ 2..), _) => {
+                format!(" None of the {count} dropped messages had been retried.")
+            }
             (None, Some((src, dest))) => self.describe_next(src, Some(dest), last.sent),
             _ => String::new(),
         };
+        let context = late_sender.unwrap_or(context);
         format!(
-            "{senders} sent it to {name} at {at}, but {subject} {past} the message. It was never \
-             retransmitted{even_after}.{context}"
+            "{senders} sent it to {name} at {at}, but {subject} {past} the message. It had not been \
+             retransmitted {by_end}{although}.{context}"
         )
     }
 }

@@ -23,9 +23,6 @@ pub struct TypicalJourney {
     pub held_per_hop: Duration,
     /// The node that accounts for most of the time held, if one does.
     pub main_holder: Option<usize>,
-    /// The time from the client's node to the last one.
-    pub trip: Duration,
-    pub stable_latency: Duration,
     /// The stable latency without the time held.
     pub unheld_latency: Duration,
     /// For how long reads went on missing the value after its last node had received it.
@@ -76,8 +73,6 @@ impl Values<'_> {
             on_wire: median(Journey::time_on_wire)?,
             held_per_hop: median(|it| it.time_held() / it.route.len() as u32)?,
             main_holder: find_main_holder(&journeys),
-            trip,
-            stable_latency: median(|it| it.value.latency)?,
             unheld_latency: median(|it| it.value.latency.saturating_sub(it.time_held()))?,
             read_lag: median(Journey::read_lag)?,
         })

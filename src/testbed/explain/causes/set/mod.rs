@@ -274,18 +274,6 @@ fn conclude(failure: Option<&'static str>, conclusion: String, nodes: &[usize]) 
     }
 }
 
-/// Says how many other items failed in the same way. `all` lists the run's values.
-fn describe_others(all: &[i64], items: &[String]) -> String {
-    let count = items.len() - 1;
-    let numbers: Option<Vec<i64>> = items.iter().map(|item| item.parse().ok()).collect();
-    let are_highest = numbers.is_some_and(|numbers| all.ends_with(&numbers));
-    if count > 1 && are_highest {
-        format!(", and all {count} above it")
-    } else {
-        format!(", and {count} more like it")
-    }
-}
-
 impl Explainer for Values<'_> {
     /// The value that took longest to reach its last node.
     fn find_example(&self) -> Option<String> {
@@ -334,7 +322,7 @@ impl Explainer for Values<'_> {
             Some(explanation)
         });
         group_by_failure(explained, command, |items| {
-            describe_others(&self.items(), items)
+            format!(" (one of {} such values)", items.len())
         })
     }
 }

@@ -35,7 +35,8 @@ fn shows_what_the_sender_did_after_a_drop_it_never_retried() {
         900 c0 n0 read [[5,7]]
         900 c1 n1 read [[5,5],[7,7]]
     "#;
-    let sent = "n0 sent it to n1 at 0.300 s, but the network dropped the message. It was never retransmitted.";
+    let sent = "n0 sent it to n1 at 0.300 s, but the network dropped the message. It had not been \
+         retransmitted by the final read at 0.900 s.";
     let next = "n0's next message was `gossip` {\"value\":7} to n1 at 0.350 s.";
     check(text, &format!("{sent} {next}"));
     let killed = text.replace("350 c0", "320 kill 0\n340 start 0\n350 c0");
@@ -94,7 +95,7 @@ fn a_matching_counter_is_not_mistaken_for_a_retransmission() {
         830 n0 n1 {"type":"beat","data":8}"#,
     ] {
         let conclusion = conclusion(&run_with_retransmission(body));
-        conclusion.assert_contains("never retransmitted");
+        conclusion.assert_contains("not been retransmitted");
     }
 }
 
@@ -116,8 +117,8 @@ fn a_value_is_lost_when_all_its_holders_are_killed() {
         .replace("330 kill 0 1", "330 kill 0")
         .replace("n1 read [[5,5]]", "n1 read [[5,6]]")
         .replace("900 c2 n2 read [[5,5]]", "");
-    let forgotten =
-        "n0 received it at 0.300 s and was killed at 0.330 s. It was never retransmitted.";
+    let forgotten = "n0 received it at 0.300 s and was killed at 0.330 s. It had not been \
+         retransmitted by the final read at 0.900 s.";
     check(&one, forgotten);
 
     let copy = "315 n1 n0 {\"type\":\"gossip\",\"value\":6}\n350 kill 0";
@@ -134,8 +135,9 @@ fn shows_what_a_node_sent_instead_of_the_value() {
         900 c0 n0 read [[5,6]]
         900 c1 n1 read [[5,5]]
     "#;
-    let kept = "n0 received it at 0.300 s, but never sent it to any node.";
-    let last = "last message was `gossip` {\"value\":5} to n1 at 0.100 s, which got no reply.";
+    let kept = "n0 received it at 0.300 s, but had not sent it to any node \
+         by the final read at 0.900 s.";
+    let last = "last message was `gossip` {\"value\":5} to n1 at 0.100 s.";
     check(text, &format!("{kept} n0's {last}"));
     let with_digest = text.to_owned() + r#"400 n0 n1 {"type":"digest","count":2}"#;
     let next = "next message was `digest` {\"count\":2} to n1 at 0.400 s.";
@@ -156,7 +158,8 @@ fn shows_the_payload_that_a_node_did_not_forward() {
     "#;
     check(
         text,
-        "n1 received it at 0.320 s in {\"value\":6,\"hops\":0}, but never sent it to any node. n1's \
+        "n1 received it at 0.320 s in {\"value\":6,\"hops\":0}, but had not sent it to any node \
+         by the final read at 0.900 s. n1's \
          last message was `flood` {\"value\":5,\"hops\":0} to n2 at 0.120 s.",
     );
 }
@@ -164,7 +167,8 @@ fn shows_the_payload_that_a_node_did_not_forward() {
 #[test]
 fn names_the_node_that_did_not_forward_a_value_even_without_its_read() {
     let forwarded = FIVE_THEN_SIX.to_owned() + r#"300 n0 n1 {"type":"gossip","value":6}"#;
-    let kept = "n1 received it at 0.320 s in {\"value\":6}, but never sent it to any node.";
+    let kept = "n1 received it at 0.320 s in {\"value\":6}, but had not sent it to any node \
+         by the final read at 0.900 s.";
     let rest = r#"
         400 c0 n0 broadcast 7
         400 n0 n1 {"type":"gossip","value":7}
@@ -189,7 +193,10 @@ fn names_the_nodes_that_had_a_value_but_never_forwarded_it() {
         900 c1 n1 read [[6,6]]
         900 c2 n2 read []
     "#;
-    check(text, "it only reached n0 and n1, and was never sent to n2.");
+    check(
+        text,
+        "it only reached n0 and n1, and had not been sent to n2 by the final read at 0.900 s.",
+    );
 }
 
 #[test]
@@ -307,8 +314,8 @@ fn the_first_cause_summarises_the_other_values() {
     text += "900 c0 n0 read [[0,7]]\n900 c1 n1 read [[0,4]]";
     let files = files(&text);
     for (items, title) in [
-        (&["5", "6", "7"][..], "value 5, and all 2 above it"),
-        (&["5", "7"], "value 5, and 1 more like it"),
+        (&["5", "6", "7"][..], "value 5 (one of 3 such values)"),
+        (&["5", "7"], "value 5 (one of 2 such values)"),
     ] {
         let items: Vec<String> = items.iter().map(|item| (*item).into()).collect();
         let causes = causes(&files.parse(), &items, "trace RUN");

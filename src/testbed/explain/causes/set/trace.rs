@@ -107,7 +107,7 @@ impl Spread<'_> {
             (Completion::Ok, Some(Duration::ZERO)) => "acknowledged immediately".into(),
             (Completion::Ok, Some(time)) => format!("acknowledged after {}", duration(time)),
             (Completion::Failed, _) => "rejected".into(),
-            _ => "never acknowledged".into(),
+            _ => "not acknowledged".into(),
         };
         let words = format!("c{client} sends it to {origin}; {status}");
         let at = self.operation.begun.time;
@@ -369,7 +369,7 @@ impl Spread<'_> {
             if is_acknowledged || is_returned_elsewhere {
                 return self.find_cause();
             }
-            let text = format!("{origin} never acknowledged it, so losing it is allowed.");
+            let text = format!("{origin} did not acknowledge it, so losing it is allowed.");
             return harmless(text);
         }
         if self.last_reads.is_empty() {

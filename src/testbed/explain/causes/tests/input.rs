@@ -61,7 +61,10 @@ fn a_flood_replaces_the_late_reply_only_if_it_came_first() {
         trigger: Trigger::LateReply { id: 0 },
     });
 
-    for (start, expected) in [(101, "n0 floods n1: "), (500, "Like Maelstrom")] {
+    for (start, expected) in [
+        (101, "n0 floods n1: "),
+        (500, "n0 sent a message to a client that had closed"),
+    ] {
         run.flood = Some(Flood {
             pattern: Pattern::Repeat,
             src: "n0".into(),

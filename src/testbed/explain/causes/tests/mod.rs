@@ -101,7 +101,8 @@ fn traces_a_lost_value_to_the_dropped_message() {
   0.500 s  |    |    |     the partition heals
   0.900 s  |    |    @     missing from the final read of n2
 value 6: n1 sent it to n2 at 0.320 s, but a partition dropped the message. It
-was never retransmitted, even after the partition healed at 0.500 s.
+had not been retransmitted by the final read at 0.900 s, although the partition
+healed at 0.500 s.
 ";
     assert_eq!(text, expected);
 }
@@ -146,7 +147,7 @@ fn reports_one_cause_when_nodes_send_no_messages() {
     };
     assert_eq!(
         cause.to_string(),
-        "value 5, and 1 more like it: the nodes sent no messages, so it never left n0."
+        "value 5 (one of 2 such values): the nodes sent no messages, so it did not leave n0."
     );
     assert_eq!(cause.command, "trace RUN 5");
 }
@@ -315,7 +316,7 @@ fn an_ignored_node_is_not_blamed_for_its_silence() {
     let [cause] = &after[..] else {
         panic!("expected one cause, got {after:?}")
     };
-    let expected = "Like Maelstrom, the testbed ignored n0's output from 0.100 s, because n0 wrote \
+    let expected = "n0 wrote \
                     a malformed line; the line was: oops.";
     cause.why.assert_starts_with(expected);
     let value = explain(&run, Some("6")).unwrap().conclusion;

@@ -33,6 +33,9 @@ pub use ledger::{Key, key_of};
 /// The maximum number of messages in a timeline.
 pub const MAX_MESSAGES: usize = 12;
 
+/// The lines that a brief timeline aims for.
+const BRIEF_LINES: usize = 16;
+
 /// The maximum number of operations in a timeline. Each takes a request and a reply.
 const MAX_OPERATIONS: usize = MAX_MESSAGES / 2;
 
@@ -118,7 +121,7 @@ impl Timeline {
             let shown = selection.messages();
             let timeline = Timeline::from_messages(exchanges, &focus, &shown, hidden_operations);
             let lines = timeline.rows_text(terminal::width()).lines().count();
-            if exchanges.run.timeline_lines.is_none_or(|max| lines <= max) {
+            if !exchanges.run.has_brief_timelines || lines <= BRIEF_LINES {
                 return timeline;
             }
             let has_shrunk = selection.shrink();

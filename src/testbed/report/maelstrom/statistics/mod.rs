@@ -97,7 +97,19 @@ impl Statistics {
             }
             Statistics::Registers(keys) => registers(keys, verdict),
             Statistics::Log(log) => log_results(log, verdict),
-            Statistics::Other => Vec::new(),
+            Statistics::Other if verdict.wrong_echoes.is_empty() => Vec::new(),
+            Statistics::Other => {
+                let errors = verdict.wrong_echoes.iter().map(|[sent, received]| {
+                    let expected = Edn::text("Expected a message with :echo");
+                    Edn::vector([
+                        expected,
+                        value(sent),
+                        Edn::text("But received"),
+                        value(received),
+                    ])
+                });
+                vec![(":errors", Edn::list(errors))]
+            }
         }
     }
 }

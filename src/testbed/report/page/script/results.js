@@ -89,7 +89,7 @@ const offerTrace = ({item, command}) =>
 
 // Returns a note with a cause of the problems. Its title is a link to the trace, if there is one.
 const causeNote = ({title, count, why, item, command}) => {
-  const others = count > 1 ? `, and ${count - 1} more like it` : '';
+  const others = count > 1 ? ` (one of ${count} such cases)` : '';
   // The reason may begin with the title, as in "key 0 is not linearizable".
   const reason = why.startsWith(`${title} `) ? `it${why.slice(title.length)}` : why;
   const name = capitalizeUnlessName(title);

@@ -72,8 +72,8 @@ fn challenge_4_solutions_get_the_expected_verdicts() {
 }
 
 #[test]
-fn a_challenge_4_failure_fits_on_one_screen() {
-    crate::tests::misbehaving::agreement::check_fits_one_screen(CASES);
+fn a_challenge_4_failure_keeps_its_verdict_in_view() {
+    crate::tests::misbehaving::agreement::check_screens(CASES);
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -59,8 +59,8 @@ fn challenge_5b_solutions_get_the_expected_verdicts_at_full_rate() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_challenge_5b_failure_fits_on_one_screen() {
-    crate::tests::misbehaving::agreement::check_fits_one_screen(CASES);
+fn a_challenge_5b_failure_keeps_its_verdict_in_view() {
+    crate::tests::misbehaving::agreement::check_screens(CASES);
 }
 
 /// The maximum number of entries a poll returns per log with `KeyPerEntry`.

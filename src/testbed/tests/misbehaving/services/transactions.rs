@@ -13,7 +13,7 @@ const LIGHT: &str = "workload txn-list-append --rate 80 --time-limit 2";
 const CONTENDED: &str = "workload txn-list-append --rate 80 --time-limit 3 --key-count 2 \
                          --max-txn-length 6";
 
-/// The same with whole timelines, since one screen has no room for every call to `lin-kv`.
+/// The same with whole timelines, since a brief one leaves out some calls to `lin-kv`.
 const CONTENDED_IN_FULL: &str = "workload txn-list-append --rate 80 --time-limit 3 --key-count 2 \
                          --max-txn-length 6 --verbose";
 
