@@ -207,7 +207,10 @@ fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
 
     let mut pairs = match result.options.workload {
         // The checkers for echoes and counters always have an `:errors` key.
-        Name::Echo => return Edn::map([valid, (":errors", errors)]),
+        Name::Echo => {
+            let wrong = result.verdict.wrong_echoes.iter().map(describe_wrong_echo);
+            return Edn::map([valid, (":errors", Edn::list(wrong))]);
+        }
         Name::GCounter | Name::PnCounter => {
             let errors = if has_errors { errors } else { Edn::word("nil") };
             // Maelstrom lists the wrong final reads. Without any, our own reasons take their place.
@@ -232,6 +235,21 @@ fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
         pairs.push((":errors", errors));
     }
     Edn::map(pairs)
+}
+
+/// Maelstrom's entry for an echo that did not come back. A reply's fields are keywords.
+fn describe_wrong_echo([sent, received]: &[Json<'_>; 2]) -> Edn {
+    let received = match received.as_object() {
+        Some(fields) => Edn::Map(
+            fields
+                .iter()
+                .map(|(name, it)| (Edn::keyword(name), value(it)))
+                .collect(),
+        ),
+        None => value(received),
+    };
+    let [expected, but] = ["Expected a message with :echo", "But received"].map(Edn::text);
+    Edn::vector([expected, value(sent), but, received])
 }
 
 #[cfg(test)]
@@ -380,5 +398,12 @@ mod tests {
         let expected = "{:valid? false, :anomaly-types (:G1b :internal), :anomalies \
                         {:G1b [\"T3 read too early\"], :internal [\"T5 read f(x)\"]}";
         results.assert_starts_with(expected);
+    }
+
+    #[test]
+    fn a_wrong_echo_is_listed_with_its_reply() {
+        let pair = [r#""a""#, r#"{"echo":"b"}"#].map(|it| Json::parse(it.as_bytes()).unwrap());
+        let expected = r#"["Expected a message with :echo" "a" "But received" {:echo "b"}]"#;
+        assert_eq!(describe_wrong_echo(&pair).line(), expected);
     }
 }

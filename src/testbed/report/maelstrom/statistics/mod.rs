@@ -97,19 +97,7 @@ impl Statistics {
             }
             Statistics::Registers(keys) => registers(keys, verdict),
             Statistics::Log(log) => log_results(log, verdict),
-            Statistics::Other if verdict.wrong_echoes.is_empty() => Vec::new(),
-            Statistics::Other => {
-                let errors = verdict.wrong_echoes.iter().map(|[sent, received]| {
-                    let expected = Edn::text("Expected a message with :echo");
-                    Edn::vector([
-                        expected,
-                        value(sent),
-                        Edn::text("But received"),
-                        value(received),
-                    ])
-                });
-                vec![(":errors", Edn::list(errors))]
-            }
+            Statistics::Other => Vec::new(),
         }
     }
 }
