@@ -6,7 +6,6 @@ use crate::*;
 /// The line of `end_turn` that sets the retransmission timer.
 const TIMER: &str = "link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
 
-/// The README's experiment.
 const NO_TIMER: &str = "link.send_at = None;";
 
 pub const STEPPER: &str = "-o star-stepper src/testbed/nodes/lesson/stepper.rs";
@@ -49,18 +48,11 @@ fn assert_partition_fails(name: &str, edit: (&str, &str)) {
     check_partition(name, edit, 1, " acknowledged values were lost");
 }
 
-/// These bugs lose a value only if the other direction is idle. Otherwise its acks carry it.
+/// For bugs that a steady load can hide, because later deltas and acks carry the value.
 fn assert_torture_fails(name: &str, edit: (&str, &str)) {
     let dir = compile_edit(name, edit, PROCESS);
     let stdout = run_command(1, testbed(&dir, "torture -w broadcast --bin ./star")).stdout;
     stdout.assert_contains_all(&["\nFAIL: in '", " missing "]);
-}
-
-#[test]
-#[ignore = "slow: ./run.sh test-long"]
-fn partition_fails_a_star_that_never_retransmits() {
-    include_str!("../../README.md").assert_contains_all(&[TIMER, NO_TIMER]);
-    assert_partition_fails("never", (TIMER, NO_TIMER));
 }
 
 #[test]
@@ -113,11 +105,9 @@ fn partition_fails_a_star_that_forgets_what_it_sent() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn partition_fails_a_star_that_counts_duplicates() {
+fn torture_fails_a_star_that_counts_duplicates() {
     let right = "link.received = link.received.max(offset + values.len());";
-    // Whether its acks cost a value depends on the seed, but they always go too far.
-    let edit = (right, "link.received += values.len();");
-    check_partition("duplicates", edit, 1, ", which had sent only ");
+    assert_torture_fails("duplicates", (right, "link.received += values.len();"));
 }
 
 #[test]

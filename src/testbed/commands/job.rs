@@ -142,9 +142,14 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
 /// it. They go to stderr, so that the same seed still gives the same stdout.
 fn print_previous_run(options: &Options, program: Option<&Path>) {
     if let Some(fingerprint) = previous::fingerprint(options, program)
-        && let Some(line) = previous::describe(&caller::runs_dir(), &fingerprint)
+        && let Some(figures) = previous::find_figures(&caller::runs_dir(), &fingerprint)
     {
-        let _ = io::stderr().write_all(line.as_bytes());
+        let parts = Vec::from_iter(
+            format!("previous run: {figures}")
+                .split(", ")
+                .map(String::from),
+        );
+        let _ = io::stderr().write_all(Layout::for_terminal().list(&parts).as_bytes());
     }
 }
 

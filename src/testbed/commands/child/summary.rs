@@ -126,6 +126,7 @@ impl Summary {
             metrics.maximum,
             metrics.availability,
             metrics.retransmitted,
+            metrics.bytes_per_op,
         ];
         let numbers = numbers.map(|number| number.map_or(String::new(), |it| it.to_string()));
         let fields = vec![
@@ -166,13 +167,14 @@ impl Summary {
             return None;
         };
 
-        let numbers: [String; 5] = decode_strings(numbers)?.try_into().ok()?;
+        let numbers: [String; 6] = decode_strings(numbers)?.try_into().ok()?;
         let [
             messages_per_op,
             median,
             maximum,
             availability,
             retransmitted,
+            bytes_per_op,
         ] = numbers.map(|it| it.parse().ok());
         Some(Summary {
             outcome: decode_outcome(label)?,
@@ -188,6 +190,7 @@ impl Summary {
                     maximum,
                     availability,
                     retransmitted,
+                    bytes_per_op,
                 },
                 recoveries: decode_strings(recoveries)?,
                 counts: counts.to_string(),

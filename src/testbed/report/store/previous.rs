@@ -33,22 +33,28 @@ pub fn fingerprint(options: &Options, program: Option<&Path>) -> Option<String> 
     Some(format!("{:016x}", hasher.finish()))
 }
 
-/// The three figures that the challenges limit, rounded as in the table of metrics.
+/// The figures that a user tunes, rounded as in the table of metrics.
 pub fn format_figures(result: &RunResult) -> Option<String> {
     let mut text = result.format_messages_per_op()? + " messages per operation";
     if let Some(latency) = result.stable_latency {
         text += &format!(", median {} ms, maximum {} ms", latency.median, latency.max);
     }
+    if let Some(bytes) = result
+        .bytes_per_op()
+        .filter(|_| result.options.job == Job::Efficient)
+    {
+        text += &format!(", {bytes} bytes per operation");
+    }
     Some(text)
 }
 
-/// A line with the figures of the newest run in `store` that has this `fingerprint`. Runs that
+/// The figures of the newest run in `store` that has this `fingerprint`. Runs that
 /// ended early or had to be repeated do not count.
-pub fn describe(store: &Path, fingerprint: &str) -> Option<String> {
+pub fn find_figures(store: &Path, fingerprint: &str) -> Option<String> {
     let figures = find_runs(store)
         .into_iter()
         .filter(|(run, _)| strip_attempt(run) == run)
         .filter(|(_, entry)| entry.fingerprint.as_deref() == Some(fingerprint))
         .find_map(|(_, entry)| entry.figures)?;
-    Some(format!("previous run: {}\n", strip_controls(&figures)))
+    Some(strip_controls(&figures))
 }

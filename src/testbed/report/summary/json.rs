@@ -71,6 +71,7 @@ impl ExplainedRun {
             ("operations", self.operations_json()),
             ("availability", self.availability_json()),
             ("msgs_per_op", or_null(self.messages_per_op.map(float))),
+            ("bytes_per_op", or_null(self.bytes_per_op().map(int))),
             ("server_messages", self.server_json()),
             ("links", self.links_json()),
             ("quiet_after_ms", ms(self.quiet_after())),

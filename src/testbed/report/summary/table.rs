@@ -28,6 +28,8 @@ pub struct Metrics {
     pub availability: Option<f64>,
     /// How many deltas were retransmitted. Only `partition` shows it.
     pub retransmitted: Option<f64>,
+    /// The bytes between nodes per operation. Only `efficient` shows it.
+    pub bytes_per_op: Option<f64>,
 }
 
 /// What a report of two runs shows of each. It is empty for a run that ended early.
@@ -80,16 +82,19 @@ const LIMITED_ROWS: [LimitedRow; 3] = [
 
 impl ExplainedRun {
     fn metrics(&self) -> Metrics {
-        // The testbed recognises a retransmission only among deltas.
-        let server = self.counts.server;
-        let shows_retransmissions = self.options.job == Job::Partition && server.delta > 0;
+        let only_in = |job, count: Option<u64>| {
+            count
+                .filter(|_| self.options.job == job)
+                .map(|it| it as f64)
+        };
 
         Metrics {
             messages_per_op: self.messages_per_op,
             median: self.stable_latency.map(|latency| latency.median as f64),
             maximum: self.stable_latency.map(|latency| latency.max as f64),
             availability: self.availability,
-            retransmitted: shows_retransmissions.then_some(server.retransmitted as f64),
+            retransmitted: only_in(Job::Partition, self.retransmissions()),
+            bytes_per_op: only_in(Job::Efficient, self.bytes_per_op()),
         }
     }
 
@@ -114,7 +119,7 @@ impl ExplainedRun {
     }
 
     /// The metrics, next to the limits of the Gossip Glomers challenges that apply. A limit is `ok`
-    /// if both columns are under it. Rows for hubcast's latency target, for retransmissions and for
+    /// if both columns are under it. Rows for hubcast's latency target, bytes, retransmissions and
     /// the share of successful operations may follow.
     ///
     /// ```text
@@ -160,11 +165,8 @@ impl ExplainedRun {
             );
         }
 
-        let retransmitted = Vec::from_iter(columns.iter().map(|it| it.retransmitted));
-        if retransmitted.iter().any(Option::is_some) {
-            let counts = format_figures(&retransmitted, |count| count.to_string());
-            text += &format_row("messages retransmitted", &counts, "");
-        }
+        text += &format_counts("bytes per operation", &columns, |it| it.bytes_per_op);
+        text += &format_counts("messages retransmitted", &columns, |it| it.retransmitted);
 
         // Of two nodes that replied to every request, the verdict says enough.
         let shares = Vec::from_iter(columns.iter().map(|it| it.availability));
@@ -248,6 +250,19 @@ fn format_row(name: &str, figures: &[impl AsRef<str>], rest: &str) -> String {
         width = INTERRUPTED.len();
     }
     (line + rest).trim_end().to_owned() + "\n"
+}
+
+/// The row for a count without a limit; empty if no column has it.
+fn format_counts(name: &str, columns: &[Metrics], count: fn(&Metrics) -> Option<f64>) -> String {
+    let counts = Vec::from_iter(columns.iter().map(count));
+    if counts.iter().all(Option::is_none) {
+        return String::new();
+    }
+    format_row(
+        name,
+        &format_figures(&counts, |count| count.to_string()),
+        "",
+    )
 }
 
 fn format_figures(values: &[Option<f64>], format: fn(f64) -> String) -> Vec<String> {

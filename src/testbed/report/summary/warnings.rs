@@ -113,7 +113,7 @@ impl ExplainedRun {
     /// the second half of the quiet period, although the network dropped nothing.
     fn describe_endless_retransmissions(&self) -> Option<String> {
         let (options, counts) = (&self.options, &self.counts);
-        if options.network.loss > 0.0 {
+        if options.network.loss > 0.0 || self.retransmissions().is_none() {
             return None;
         }
 
@@ -198,8 +198,11 @@ impl ExplainedRun {
         // A missed limit has its own sentence and breakdown.
         let is_said = self.ranking().has(FindingKind::TooManyMessages);
         (self.has_excess_messages() && !is_said).then(|| {
-            let breakdown: String = self.breakdown.iter().map(|it| format!("; {it}")).collect();
-            format!("{count:.0} messages per operation{breakdown}")
+            let breakdown = self.breakdown.as_ref();
+            breakdown.map_or(
+                format!("{count:.0} messages per operation"),
+                ToString::to_string,
+            )
         })
     }
 

@@ -197,6 +197,10 @@ impl Engine<'_> {
         let Route { src, dest, .. } = route;
         let id = self.transport.next_id();
         self.recording.record_send(now, id, &line)?;
+        if self.phase != Phase::Extra {
+            self.counts.server.bytes += line.len() as u64 + 1;
+        }
+
         let packet = Packet {
             id,
             src,

@@ -255,24 +255,32 @@ fn a_delta_without_values_counts_as_an_ack() {
 }
 
 #[test]
-fn an_ack_beyond_the_stream_is_a_problem_unless_a_node_was_killed() {
-    let problems = |ack: u64, was_killed: bool| {
-        let mut transport = Transport::new(&options(Job::Test, "--bin star"));
+fn retransmissions_are_counted_only_in_the_stars_streams() {
+    let count = |second: &str| {
+        let options = options(Job::Partition, "--bin star");
+        let mut transport = Transport::new(&options);
         let mut counts = Counts::default();
-        let mut send = |transport: &mut Transport, src, dest, fields: &str| {
-            let body = format!(r#"{{"type":"delta","offset":0,{fields}}}"#);
-            let body = Json::parse(body.as_bytes()).unwrap();
-            transport.count(Instant::ZERO, src, dest, &body, &mut counts);
-        };
-
-        send(&mut transport, 0, 1, r#""values":[7,8],"ack":0"#);
-        if was_killed {
-            transport.reset_streams(0);
+        for fields in [r#""type":"delta","offset":0,"values":[7]"#, second] {
+            let body = format!(r#"{{{fields},"ack":9}}"#);
+            transport.count(
+                Instant::ZERO,
+                0,
+                1,
+                &Json::parse(body.as_bytes()).unwrap(),
+                &mut counts,
+            );
         }
-        send(&mut transport, 1, 0, &format!(r#""values":[],"ack":{ack}"#));
-        counts.problems.all()
+
+        assert!(
+            counts.problems.all().is_empty(),
+            "an ack is the node's own business"
+        );
+        RunResult::new(&options, counts, Verdict::default()).retransmissions()
     };
 
-    assert!(problems(2, false).is_empty() && problems(3, true).is_empty());
-    problems(3, false)[0].assert_contains("acknowledged 3 values from n");
+    assert_eq!(count(r#""type":"delta","offset":0,"values":[7]"#), Some(1));
+    assert_eq!(count(r#""type":"delta","offset":1,"values":[8]"#), Some(0));
+    assert_eq!(count(r#""type":"delta","offset":0,"values":[8]"#), None);
+    assert_eq!(count(r#""type":"delta","seq":0,"values":[7]"#), None);
+    assert_eq!(count(r#""type":"forward","offset":0,"values":[7]"#), None);
 }

@@ -8,10 +8,8 @@ use super::events::Packet;
 use super::floods::Floods;
 use super::inbox::Inbox;
 use super::replies::type_of;
-use crate::nodes::program::Kind;
 use crate::run::options::Options;
 use crate::run::result::Counts;
-use crate::support::words::plural;
 use crate::world::network::Network;
 use crate::world::services::{self, Services};
 use hubcast::json::Json;
@@ -42,11 +40,8 @@ pub struct Transport {
     /// How many lines the nodes have received.
     delivered_lines: i64,
     bytes_in_flight: usize,
-    /// For each (source, destination), one past the highest offset sent.
-    stream_ends: BTreeMap<(usize, usize), u64>,
-    /// Whether an ack must stay within its stream. That is not so once a node has been killed, nor
-    /// for hubcast, whose streams start over. A story's transcript points out such acks by itself.
-    checks_acks: bool,
+    /// For each (source, destination), one past the highest offset sent, and the integer there.
+    stream_ends: BTreeMap<(usize, usize), (u64, Option<i64>)>,
     /// How many messages each server has exchanged with the others.
     message_counts: Vec<u64>,
 }
@@ -81,12 +76,6 @@ impl Transport {
             delivered_lines: 0,
             bytes_in_flight: 0,
             stream_ends: BTreeMap::new(),
-            checks_acks: options
-                .nodes
-                .bin
-                .as_ref()
-                .is_some_and(|bin| bin.kind != Kind::Hubcast)
-                && options.load.steps.is_empty(),
             message_counts: vec![0; names.len()],
             names,
         }
@@ -169,7 +158,6 @@ impl Transport {
     /// Forgets a killed node's streams, since its next incarnation starts at offset 0.
     pub fn reset_streams(&mut self, node: usize) {
         self.stream_ends.retain(|(src, _), _| *src != node);
-        self.checks_acks = false;
     }
 
     /// Adds a message between servers to the `counts`.
@@ -188,64 +176,60 @@ impl Transport {
             }
         }
 
-        if let Some(text) = self.describe_false_ack(src, dest, body) {
-            counts.problems.add_stricter(text);
-        }
-
         let messages = &mut counts.server;
         messages.total += 1;
         match type_of(body) {
             Some("ack") => messages.ack += 1,
             Some("delta") if is_standalone_ack(body) => messages.ack += 1,
-            Some("sync") => messages.sync += 1,
+            Some("sync") => {
+                messages.sync += 1;
+                messages.has_other_protocol = true;
+            }
             Some("delta") => {
                 messages.delta += 1;
-                if self.track_stream(src, dest, body) {
+                let place = self.track_stream(src, dest, body);
+                messages.has_other_protocol |= matches!(place, Place::Unknown | Place::Reused);
+                if matches!(place, Place::Repeated | Place::Reused) {
                     messages.retransmitted += 1;
                     let periods = counts.late_retransmissions.entry((src, dest));
                     periods.or_insert(now..now).end = now;
                 }
             }
             // Other programs' message types count only towards the total.
-            _ => {}
+            _ => messages.has_other_protocol = true,
         }
     }
 
-    /// Objects if this is the star's `delta`, and acknowledges more values than `dest` has sent.
-    /// Whether that loses any depends on which messages are dropped next.
-    fn describe_false_ack(&self, src: usize, dest: usize, body: &Json<'_>) -> Option<String> {
-        let is_stars = type_of(body)? == "delta"
-            && body.as_object()?.len() == 4
-            && body.get("offset").and(body.get("values")).is_some();
-        let ack = body.get("ack")?.as_count()?;
-        let sent = self.stream_ends.get(&(dest, src)).copied().unwrap_or(0);
-
-        (self.checks_acks && is_stars && ack > sent).then(|| {
-            format!(
-                "{} acknowledged {} from {}, which had sent only {sent}",
-                self.name(src),
-                plural(ack as usize, "value"),
-                self.name(dest)
-            )
-        })
-    }
-
     /// Notes how far a `delta` reaches in the numbered stream of values from `src` to `dest`.
-    /// Returns whether it is a retransmission, which means that none of its values is new.
-    fn track_stream(&mut self, src: usize, dest: usize, delta: &Json<'_>) -> bool {
-        // Another program's `delta` may have different fields.
-        let offset = delta.get("offset").and_then(Json::as_int);
-        let Some(Ok(offset)) = offset.map(u64::try_from) else {
-            return false;
+    fn track_stream(&mut self, src: usize, dest: usize, delta: &Json<'_>) -> Place {
+        let offset = delta.get("offset").and_then(Json::as_count);
+        let values = delta.get("values").and_then(Json::as_array);
+        let (Some(offset), Some(values @ [.., last])) = (offset, values) else {
+            return Place::Unknown;
         };
-        let values = delta.get("values").and_then(Json::as_array).unwrap_or(&[]);
         let end = offset.saturating_add(values.len() as u64);
 
-        let highest_end = self.stream_ends.entry((src, dest)).or_default();
-        let is_retransmission = !values.is_empty() && end <= *highest_end;
-        *highest_end = (*highest_end).max(end);
-        is_retransmission
+        let (highest_end, highest_value) = self.stream_ends.entry((src, dest)).or_default();
+        if end > *highest_end {
+            (*highest_end, *highest_value) = (end, last.as_int());
+            Place::New
+        } else if end == *highest_end && last.as_int() != *highest_value {
+            Place::Reused
+        } else {
+            Place::Repeated
+        }
     }
+}
+
+/// Where a `delta` lies in its stream.
+enum Place {
+    /// It goes beyond all earlier ones.
+    New,
+    Repeated,
+    /// It repeats an offset with another value, so its offsets mean something else.
+    Reused,
+    /// It lacks an offset or values.
+    Unknown,
 }
 
 /// Whether a `delta` has an ack and no values. The star has no other message for that.

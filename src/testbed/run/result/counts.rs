@@ -19,6 +19,8 @@ use hubcast::time::Instant;
 pub struct ServerMessages {
     /// All messages, including dropped ones.
     pub total: u64,
+    /// Their size in bytes, as lines of JSON.
+    pub bytes: u64,
     /// Messages with values.
     pub delta: u64,
     /// Messages with an ack and no values.
@@ -27,6 +29,8 @@ pub struct ServerMessages {
     pub sync: u64,
     /// Deltas whose values had all been sent to this neighbour before.
     pub retransmitted: u64,
+    /// Whether some message did not fit the star's streams, so that `retransmitted` may be wrong.
+    pub has_other_protocol: bool,
     /// Messages dropped at random or by a fault.
     pub dropped: u64,
     /// Messages that were delivered twice.

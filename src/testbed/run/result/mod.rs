@@ -19,6 +19,7 @@ mod target;
 use std::time::Duration;
 
 use super::options::{Job, Options};
+use crate::nodes::program::Kind;
 use crate::workloads::{FindingKind, ProblemGroup, Role, Rule, Verdict, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts, Recovery, Timeout};
@@ -213,6 +214,26 @@ impl RunResult {
     pub fn client_latency(&self) -> Option<[Duration; 2]> {
         let sorted = self.counts.kinds.first()?.sorted_latency();
         Some([quantile(&sorted, 0.5)?, quantile(&sorted, 1.0)?])
+    }
+
+    /// The bytes between servers per client operation, rounded. `None` if the messages per operation
+    /// are, and on Maelstrom, which does not count bytes.
+    pub fn bytes_per_op(&self) -> Option<u64> {
+        self.messages_per_op.filter(|_| !self.options.maelstrom)?;
+        ratio(self.counts.server.bytes, self.counts.ops).map(|bytes| bytes.round() as u64)
+    }
+
+    /// How many deltas were retransmitted; `None` unless the testbed knows the nodes' protocol.
+    pub fn retransmissions(&self) -> Option<u64> {
+        let server = self.counts.server;
+        let is_hubcast = self
+            .options
+            .nodes
+            .bin
+            .as_ref()
+            .is_none_or(|it| it.kind == Kind::Hubcast);
+        (server.delta > 0 && (is_hubcast || !server.has_other_protocol))
+            .then_some(server.retransmitted)
     }
 
     pub fn median_recovery(&self) -> Option<Duration> {

@@ -96,17 +96,44 @@ impl Narrator<'_> {
         notes.extend(self.describe_duplicates(delta));
 
         let has_restarted = self.run.outages[dest].iter().any(|it| it.start < self.now);
+        let received = self.streams.get(&(dest, src)).map_or(0, |it| it.received);
+        let is_taken = delta.offset <= received || has_restarted || self.is_taken_after_gap(delta);
         let stream = self.streams.entry((dest, src)).or_default();
         notes.extend(describe_mismatch(delta, stream, has_restarted));
 
-        let acked = stream.receive(self.now.time, delta);
+        if is_taken {
+            stream.receive_values(self.now.time, delta);
+        }
+        let acked = stream.receive_ack(delta);
         notes.extend(self.describe_ack(delta, &acked));
 
         let words = format!("n{dest} receives {}", notation(delta)) + &parenthesize(&notes);
         let marks = [(src, LaneMark::Sender), (dest, LaneMark::Received)];
         self.add(style_of(delta), &marks, Some(index), words);
 
-        self.add_values(dest, &delta.values, Some(src));
+        if is_taken {
+            self.add_values(dest, &delta.values, Some(src));
+        }
+    }
+
+    /// Whether the receiver of a delta that follows a gap acknowledges its values or passes them on,
+    /// before they arrive again. It may just as well discard them, as in go-back-N.
+    fn is_taken_after_gap(&self, delta: &Delta) -> bool {
+        let shares_values = |other: &Delta| other.values.iter().any(|it| delta.values.contains(it));
+        let copies = self
+            .deltas
+            .iter()
+            .filter(|it| it.dest == delta.dest && shares_values(it));
+        let next_copy = copies
+            .filter_map(|it| it.arrived)
+            .filter(|at| *at > self.now)
+            .min();
+
+        self.deltas
+            .iter()
+            .filter(|it| it.src == delta.dest && it.sent > self.now)
+            .take_while(|it| next_copy.is_none_or(|at| it.sent < at))
+            .any(|it| shares_values(it) || (it.dest == delta.src && it.ack >= delta.end()))
     }
 
     pub(super) fn describe_queueing(&mut self, index: usize) {

@@ -55,13 +55,16 @@ impl Stream {
         }
     }
 
-    /// Notes a delta that the node receives. Returns the values that it newly acknowledges.
-    pub fn receive(&mut self, now: Instant, delta: &Delta) -> Vec<i64> {
+    /// Notes the values of a delta that the node receives.
+    pub fn receive_values(&mut self, now: Instant, delta: &Delta) {
         self.received = self.received.max(delta.end());
         if !delta.values.is_empty() {
             self.owes_ack_since.get_or_insert(now);
         }
+    }
 
+    /// Notes the ack of a delta that the node receives. Returns the values that it newly covers.
+    pub fn receive_ack(&mut self, delta: &Delta) -> Vec<i64> {
         if !self.is_new_ack(delta.ack) {
             return Vec::new();
         }

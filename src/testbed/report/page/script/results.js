@@ -256,6 +256,7 @@ const listOutcomes = () => {
   const server = results.server_messages;
   const retransmitted = isStar ? countKind(RETRANSMISSION) : server.retransmitted;
   const facts = hasKindCounts ? [['Deltas retransmitted', formatNumber(retransmitted)]] : [];
+  if (results.bytes_per_op !== null) facts.push(['Bytes per operation', formatNumber(results.bytes_per_op)]);
   facts.push(['Dropped', formatNumber(server.dropped)]);
   if (server.duplicated) facts.push(['Duplicated', formatNumber(server.duplicated)]);
 

@@ -52,15 +52,20 @@ const findUnacked = (sent, received) => {
 /** @type {(message: Message) => any[]} The sender's own items of the log protocol. */
 const logItemsOf = ({from, body}) => /** @type {any[]} */ (body.values ?? []).filter(item => item?.from === from && item.term !== undefined);
 
+/** @type {(message: Message) => boolean} An edited star may have other links or other fields. */
+const isSpokeDelta = ({from, to, body}) =>
+  (from === 0) !== (to === 0) && [body.offset, body.ack].every(Number.isInteger) && (DATA.program !== 'star' || Array.isArray(body.values));
+
 /** @type {() => NodeState[]} The state of each node at the time on screen. */
 const findNodeStates = () => {
+  const isKnown = hasHub && (!isStar || run.messages.every(isSpokeDelta));
   /** @type {NodeState[]} */
-  const states = allNodes().map(node => ({role: node === 0 && hasHub ? 'hub' : '', status: [], batch: []}));
+  const states = allNodes().map(node => ({role: node === 0 && isKnown ? 'hub' : '', status: [], batch: []}));
   for (const node of allNodes().filter(node => isDownAt(node, t))) {
     const queued = run.messages.filter(each => each.to === node && isQueuedAt(each, t)).length;
     if (queued) states[node].status.push(`${plural(queued, 'message')} queued`);
   }
-  if (!hasHub) return states;
+  if (!isKnown) return states;
   const messages = run.messages.filter(each => each.sent <= t);
   let leader = {node: 0, term: 0};
   for (const node of allNodes().filter(node => !isDownAt(node, t))) {
