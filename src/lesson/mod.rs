@@ -36,6 +36,7 @@ pages! {
     "12-break-it-yourself.md" => break_it_yourself
     "13-somebody-elses-memory.md" => somebody_elses_memory
     "timetable.md" => the_timetable
+    "take-the-star-apart.md" => take_the_star_apart
     "../docs/README.md" => reference
     "../docs/installing.md" => installing
     "../docs/testing.md" => testing_your_node

@@ -10,6 +10,7 @@
 //!   listing may omit lines of output, but otherwise only times may differ.
 //! - **Reference pages and the README.** An `sh` block holds commands, and the next `text` block
 //!   shows output from the last one, in order. Virtual time makes these runs deterministic.
+//! - **Experiments** are applied to a copy of the star; see `experiments.rs`.
 //! - **Figures** in tables are each checked against their own command; `figures.rs` lists them.
 //! - **Commands** must be safe to paste into any shell, so none ends in a comment.
 //! - **Pictures** have complete alt text. `cargo doc` gets them from `rustdoc-pictures.txt`.
@@ -21,6 +22,7 @@
 
 mod commands;
 mod compare;
+mod experiments;
 mod figures;
 mod json;
 mod links;

@@ -56,6 +56,7 @@ fn blocks() -> Vec<Block> {
                 .strip_prefix("<!-- ")
                 .and_then(|marker| marker.strip_suffix(" -->"));
             let needs_marker = page.starts_with("src/lesson")
+                && page != crate::experiments::PAGE
                 && ["python", "js", "go", "text"].contains(&block.language);
             let location = format!("{page}:{}", block.start);
             assert!(

@@ -1,0 +1,188 @@
+//! Does the experiments of "Take the star apart" as a reader would, in a copy of the project.
+//!
+//! Each section has a `diff` block, an `sh` block, and a `text` block with the lines that the command
+//! prints `before:` and `after:` the edit.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::outputs::capture;
+use crate::pages::{code_blocks, read, root};
+use crate::processes::empty_dir;
+
+pub const PAGE: &str = "src/lesson/take-the-star-apart.md";
+
+const FILES: [&str; 4] = [
+    "src/star.rs",
+    "src/star/json.rs",
+    "src/star/message.rs",
+    "src/star/stdio.rs",
+];
+
+struct Experiment {
+    title: String,
+    diff: String,
+    command: String,
+    output: String,
+}
+
+fn find_experiments() -> Vec<Experiment> {
+    let page = read(PAGE);
+    let sections = page.split("\n#").filter(|it| it.contains("```diff"));
+    let experiments = sections.map(|section| {
+        let blocks = code_blocks(section);
+        let block = |language| {
+            blocks
+                .iter()
+                .find(|it| it.language == language)
+                .expect(section)
+                .lines
+                .join("\n")
+        };
+        Experiment {
+            title: section.lines().next().unwrap().into(),
+            diff: block("diff"),
+            command: block("sh"),
+            output: block("text"),
+        }
+    });
+    experiments.collect()
+}
+
+/// The [`FILES`] after a diff, without their indentation. Blank lines separate its hunks.
+fn apply(diff: &str) -> [String; 4] {
+    let unindent = |line: &str| format!("{}\n", line.trim());
+    let mut files = FILES.map(|path| String::from_iter(read(path).lines().map(unindent)));
+
+    for hunk in diff.split_terminator("\n\n") {
+        let [old, new] = ['+', '-'].map(|other| {
+            let lines = hunk.lines().filter(|line| !line.starts_with(other));
+            String::from_iter(lines.map(|line| unindent(&line[1..])))
+        });
+        assert_eq!(
+            files.concat().matches(&old).count(),
+            1,
+            "places for:\n{hunk}"
+        );
+        files = files.map(|text| text.replace(&old, &new));
+    }
+    files
+}
+
+/// A copy of the project that has not been built.
+struct Project(PathBuf);
+
+impl Project {
+    fn copy() -> Project {
+        let dir = empty_dir("experiments");
+        let mut copy = Command::new("cp");
+        copy.args(["-R", "Cargo.toml", "README.md", "run.sh", "src", "tests"]);
+        assert!(
+            copy.arg(&dir)
+                .current_dir(root())
+                .status()
+                .unwrap()
+                .success()
+        );
+        Project(dir)
+    }
+
+    /// Returns what a command prints if the star has this diff.
+    fn run(&self, diff: &str, command: &str) -> String {
+        for (path, text) in FILES.iter().zip(apply(diff)) {
+            fs::write(self.0.join(path), text).unwrap();
+        }
+
+        let mut shell = Command::new("sh");
+        shell.args(["-c", command]).current_dir(&self.0);
+        capture(shell.env("COLUMNS", "80").env_remove("RUN_SH_PROFILE"))
+    }
+}
+
+#[test]
+fn every_diff_fits_the_star_and_the_readme_has_one_of_them() {
+    let experiments = find_experiments();
+    assert_eq!(experiments.len(), 8 + 3);
+    assert!(experiments.iter().all(|it| apply(&it.diff) != apply("")));
+
+    let readme = read("README.md");
+    assert!(
+        experiments
+            .iter()
+            .any(|it| readme.contains(&it.diff) && readme.contains(&it.command))
+    );
+}
+
+#[test]
+#[ignore = "builds a copy of the project: ./run.sh lesson"]
+fn every_experiment_prints_what_the_page_shows() {
+    let project = Project::copy();
+    let shows = |printed: &str, lines: &str| {
+        lines
+            .split("...\n")
+            .all(|part| printed.contains(part.trim()))
+    };
+
+    let experiments = find_experiments();
+    let mut unedited = BTreeMap::new();
+    for Experiment {
+        title,
+        diff,
+        command,
+        output,
+    } in &experiments
+    {
+        let (before, after) = output
+            .strip_prefix("before:")
+            .unwrap()
+            .split_once("after:")
+            .unwrap();
+        let old = unedited
+            .entry(command)
+            .or_insert_with(|| project.run("", command));
+        assert!(
+            shows(old, before) && !shows(old, after),
+            "before {title}:\n{old}"
+        );
+
+        let new = project.run(diff, command);
+        assert!(shows(&new, after), "after {title}:\n{new}");
+    }
+
+    let send_once = experiments
+        .iter()
+        .find(|it| it.title.ends_with("Send each value once"));
+    check_go_back_n(&project, &send_once.unwrap().diff);
+    check_panic(&project);
+    assert!(!project.0.join("target/release").exists());
+}
+
+/// A star that discards a delta after a gap is correct, and its batches take as long as ever.
+fn check_go_back_n(project: &Project, diff: &str) {
+    let story = "nodes 3\n0 lose n1 n0\n0 broadcast n1 11\n300 broadcast n1 12\n";
+    fs::write(project.0.join("gap.story"), story).unwrap();
+
+    let commands = "./run.sh trace gap.story --bin star; ./run.sh partition --virtual --bin star";
+    let printed = project.run(diff, commands);
+    for expected in ["flushes the batch after 190 ms", "\nPASS: "] {
+        assert!(printed.contains(expected), "no {expected:?} in:\n{printed}");
+    }
+}
+
+/// With the flags of `run.sh`, even a panic inside std names the star's line.
+fn check_panic(project: &Project) {
+    let line = "link.unacked.drain(..ack - link.acked);";
+    let number = 1 + read(FILES[0])
+        .lines()
+        .position(|it| it.trim() == line)
+        .unwrap();
+    let diff = format!("- {line}\n+ link.unacked.drain(..ack + 9);");
+
+    let printed = project.run(&diff, "./run.sh trace --bin star");
+    assert!(
+        printed.contains(&format!("(at star.rs:{number})")),
+        "{printed}"
+    );
+}
