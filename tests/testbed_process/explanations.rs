@@ -132,3 +132,19 @@ fn a_run_that_only_misses_a_limit_quotes_no_log() {
     stdout.assert_contains("over the limit");
     stdout.assert_lacks("no cache");
 }
+
+#[test]
+fn a_huge_reply_cannot_flood_the_screen() {
+    for (workload, fields) in [
+        ("echo", r#""type":"echo_ok","echo":"HUGE""#),
+        ("echo", r#""type":"echo_ok","echo":1,"HUGE":1"#),
+        ("echo", r#""type":"HUGE""#),
+        ("unique-ids", r#""type":"generate_ok","id":"HUGE""#),
+    ] {
+        let body = fields.replace("HUGE", &"word ".repeat(1000));
+        let node = write_node("huge", &shell_node(&format!("*) body='{body}' ;;")));
+        let args = format!("test -w {workload} --node-count 1 --time-limit 1 --bin {node}");
+        let stdout = run_command(1, testbed(&empty_dir("huge"), &args)).stdout;
+        text::assert_verdict_in_view(&stdout, 50);
+    }
+}

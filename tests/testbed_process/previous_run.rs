@@ -11,10 +11,12 @@ fn describe(stdout: &str) -> String {
         rest.unwrap().split_whitespace().next().unwrap()
     };
     format!(
-        "previous run: {} messages per operation, median {} ms, maximum {} ms\n",
+        "previous run: {} messages per operation, median {} ms, maximum {} ms,\n  \
+         {} bytes per operation\n",
         figure("messages per operation"),
         figure("stable latency, median"),
-        figure("stable latency, maximum")
+        figure("stable latency, maximum"),
+        figure("bytes per operation")
     )
 }
 

@@ -126,6 +126,11 @@ pub fn shorten_to(text: &str, length: usize) -> String {
     }
 }
 
+/// The start of something that a node has sent, to quote in a sentence.
+pub fn abridge(sent: impl ToString) -> String {
+    shorten_to(&sent.to_string(), 100)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -61,7 +61,7 @@ use std::sync::Arc;
 use crate::recording::reader::Recorded;
 use crate::run::result::Counts;
 use crate::support::args::caller::quote;
-use crate::support::words::list;
+use crate::support::words::{abridge, list};
 use crate::workloads::{CheckId, FindingKind, ProblemId};
 use diagram::Sentence;
 pub use lane_mark::LaneMark;
@@ -400,11 +400,17 @@ impl Cause {
             Some(failure) => (Basis::Observed, failure),
             None => (Basis::Unknown, UNKNOWN),
         };
+        // An ID can be of any length. Without an item, `trace` finds the first cause by itself.
+        let mut command = command.to_owned();
+        if abridge(&explanation.item) == explanation.item {
+            command += &format!(" {}", quote(&explanation.item));
+        }
+
         Cause {
             count: 1,
             others: String::new(),
             timeline: Some(explanation.timeline()),
-            command: format!("{command} {}", quote(&explanation.item)),
+            command,
             is_hang: explanation.is_hang,
             node: explanation.nodes.first().copied(),
             item: explanation.item,

@@ -25,7 +25,7 @@ use crate::nodes::cpu;
 use crate::nodes::stalls::{LONG_DELAY, explains_timeout};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, Unread};
-use crate::support::words::{duration, plural, seconds};
+use crate::support::words::{abridge, duration, plural, seconds};
 use crate::workloads::{FindingKind, Mark};
 
 /// How many requests must go unanswered before a node is reported.
@@ -491,7 +491,7 @@ impl<'a> Requests<'a> {
         let kind = request.kind();
         let expected = id(request, "msg_id")?;
         let found = match reply.body.get("in_reply_to") {
-            Some(found) => format!("in_reply_to {found}"),
+            Some(found) => format!("in_reply_to {}", abridge(found)),
             None => "no in_reply_to".into(),
         };
         let mut text = format!(

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::rc::Rc;
 
+use crate::support::words::abridge;
 use hubcast::json::Json;
 
 use super::body::Body;
@@ -28,7 +29,7 @@ struct Bodies<'a> {
 impl<'a> Bodies<'a> {
     /// Creates a handle to `body`, which is on the line at `span`.
     fn create(&mut self, body: &Json<'_>, is_for_service: bool, span: Span) -> Body<'a> {
-        let kind = self.share_kind(&printable_type(body));
+        let kind = self.share_kind(&abridge(printable_type(body)));
         Body::new(body, kind, is_for_service, self.stream, span)
     }
 

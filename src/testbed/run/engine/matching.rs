@@ -13,6 +13,7 @@ use crate::recording::event::Trigger;
 use crate::run::result::Timeout;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::ids;
+use crate::support::words::abridge;
 use crate::workloads::{FindingKind, Rule};
 use hubcast::json::Json;
 use hubcast::message::clip;
@@ -121,7 +122,7 @@ impl Engine<'_> {
             }
             Some(other) => {
                 let why = "which is not an integer, so the client cannot match it to a request";
-                let text = format!("{name} replied with in_reply_to {other}, {why}");
+                let text = format!("{name} replied with in_reply_to {}, {why}", abridge(other));
                 self.note_unmatched_reply(client, text);
             }
         }

@@ -10,7 +10,7 @@ use super::requests::{Ending, write_operation};
 use super::setbacks::Setback;
 use super::{Engine, Phase};
 use crate::support::failure::Failure;
-use crate::support::words::article;
+use crate::support::words::{abridge, article};
 use crate::workloads::errors::find_error;
 use crate::workloads::{FindingKind, Operation, Rule, entry};
 use hubcast::json::Json;
@@ -99,7 +99,7 @@ impl Engine<'_> {
         };
 
         if let Err(why) = result {
-            let text = format!("{} {why}: {body}", operation.node);
+            let text = format!("{} {why}: {}", operation.node, abridge(body));
             self.counts.problems.add_stricter(text);
         }
     }
@@ -280,13 +280,14 @@ impl Engine<'_> {
         // one in reply to a final request, which leaves the node's state unchecked.
         if code.is_none() {
             self.counts.problems.add_stricter(format!(
-                "{name} replied with an error that has no code: {body}"
+                "{name} replied with an error that has no code: {}",
+                abridge(body)
             ));
         } else if self.phase == Phase::Final {
             self.counts.problems.add_finding(
                 Rule::Stricter,
                 FindingKind::NoFinalReply,
-                format!("{name} replied to its final {kind} with {body}"),
+                format!("{name} replied to its final {kind} with {}", abridge(body)),
             );
         }
 
@@ -347,7 +348,10 @@ fn check_topology_ok(node: usize, body: &Json<'_>) -> Result<(), Failure> {
     let Some(why) = find_schema_error(body, &[]) else {
         return Ok(());
     };
-    let text = format!("{why}: {body}; Maelstrom rejects this and aborts the run");
+    let text = format!(
+        "{why}: {}; Maelstrom rejects this and aborts the run",
+        clip(&body.to_string())
+    );
     Err(Failure::of(node, text))
 }
 
@@ -355,7 +359,7 @@ fn check_topology_ok(node: usize, body: &Json<'_>) -> Result<(), Failure> {
 fn wrong_type(kind: &str, body: &Json<'_>) -> String {
     let sent = match body.get("type") {
         None => "a reply without a type".into(),
-        Some(other) => format!("the type {other}"),
+        Some(other) => format!("the type {}", abridge(other)),
     };
     format!(
         "sent {sent} where {kind}_ok was expected{}",
@@ -398,11 +402,13 @@ fn find_schema_error(body: &Json<'_>, fields: &[&str]) -> Option<String> {
             "type" | "in_reply_to" => None,
             "msg_id" if is_integer(value) => None,
             "msg_id" => Some(format!(
-                "sent {article} {kind} whose msg_id, {value}, is not an integer"
+                "sent {article} {kind} whose msg_id, {}, is not an integer",
+                abridge(value)
             )),
             name if fields.contains(&name) => None,
             name => Some(format!(
-                "sent {article} {kind} with the unexpected field {name} (disallowed-key)"
+                "sent {article} {kind} with the unexpected field {} (disallowed-key)",
+                abridge(name)
             )),
         })
 }
@@ -413,7 +419,8 @@ pub(super) fn unexpected(body: &Json<'_>, kind: &str) -> String {
         Some(_) => "",
     };
     format!(
-        "replied with {body}{without_type} where {kind}_ok was expected{}",
+        "replied with {}{without_type} where {kind}_ok was expected{}",
+        clip(&body.to_string()),
         describe_repeat(body)
     )
 }

@@ -42,7 +42,7 @@ use hubcast::json::Json;
 use hubcast::message::clip;
 
 use super::element::{Element, Fate};
-use crate::support::words::{name_some, plural, times, was_or_were};
+use crate::support::words::{abridge, name_some, plural, times, was_or_were};
 use crate::workloads::{
     AnomalyKind, Contradiction, FinalRead, FindingKind, Mark, OperationId, Problems, Rule,
     StableItem, Verdict,
@@ -112,8 +112,10 @@ impl Set {
         let is_first = self.wrong_formats.insert((node.to_owned(), description));
         if is_first {
             let element = clip(&element.to_string());
-            self.problems
-                .add_unusable_reply(format!("{node} returned {description}, such as {element}"));
+            self.problems.add_unusable_reply(format!(
+                "{node} returned {description}, such as {}",
+                abridge(element)
+            ));
         }
     }
 
@@ -305,7 +307,10 @@ impl Set {
 
 /// Reports that a read returned a value that no client sent.
 fn add_unknown(problems: &mut Problems, node: &str, value: impl std::fmt::Display) {
-    let text = format!("a read at {node} returned {value}, which no client sent");
+    let text = format!(
+        "a read at {node} returned {}, which no client sent",
+        abridge(value)
+    );
     problems.add_anomaly(Rule::Stricter, AnomalyKind::UnknownValue, text);
 }
 

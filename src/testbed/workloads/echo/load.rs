@@ -5,8 +5,8 @@
 //! a known outcome that echoes nothing, so it makes the run invalid. Unknown outcomes are ignored:
 //! timeouts, indefinite errors and malformed replies.
 
+use crate::support::words::abridge;
 use hubcast::json::{Json, Object};
-use hubcast::message::clip;
 
 use crate::support::rng::Rng;
 use crate::workloads::{
@@ -54,7 +54,7 @@ impl Load for Echo {
         let (node, sent) = (&operation.node, operation.field("echo"));
         if reply != sent {
             self.wrong.push([sent, body].map(Json::to_static));
-            let reply = clip(&reply.to_string());
+            let reply = abridge(reply);
             let text = format!("{node} replied to the echo of {sent} with {reply}");
             self.report(AnomalyKind::WrongEcho, operation, text);
         }

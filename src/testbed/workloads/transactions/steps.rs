@@ -1,6 +1,7 @@
 //! The JSON encoding of transactions. Each step consists of a kind, a key and a value:
 //! `[["r",1,null],["w",2,5]]`.
 
+use crate::support::words::abridge;
 use hubcast::json::Json;
 
 use crate::workloads::elements;
@@ -52,7 +53,10 @@ fn describe_malformed_step(step: &Json<'_>) -> String {
         Some([..]) => "is not of the form [kind, key, value]",
         None => "is not a list",
     };
-    format!("replied to a transaction with the step {step}, which {reason}")
+    format!(
+        "replied to a transaction with the step {}, which {reason}",
+        abridge(step)
+    )
 }
 
 #[cfg(test)]

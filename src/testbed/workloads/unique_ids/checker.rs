@@ -7,6 +7,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use crate::support::words::abridge;
 use hubcast::json::Json;
 
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdict};
@@ -29,7 +30,9 @@ impl Ids {
         let incomparable_id = self.extend_range(id);
         if let Some(other) = incomparable_id {
             self.problems.add(format!(
-                "{node} returned the id {id}, which Maelstrom cannot compare with {other}"
+                "{node} returned the id {}, which Maelstrom cannot compare with {}",
+                abridge(id),
+                abridge(other)
             ));
         }
 
@@ -42,11 +45,12 @@ impl Ids {
                 Contradiction::new(name, AnomalyKind::DuplicateId, [*earlier], operation, text)
             };
             if earlier_node == node {
-                let text = format!("{node} returned the id {id} twice");
+                let text = format!("{node} returned the id {} twice", abridge(id));
                 self.problems.add_contradiction(found(text));
             } else {
                 let text = format!(
-                    "{node} returned the id {id}, which {earlier_node} had already returned"
+                    "{node} returned the id {}, which {earlier_node} had already returned",
+                    abridge(id)
                 );
                 self.problems.add_contradiction(found(text));
             }

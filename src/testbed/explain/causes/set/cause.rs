@@ -514,7 +514,7 @@ impl<'a> Spread<'a> {
             let (count, late_sender) = (times(attempts.len()), late_sender.unwrap_or_default());
             return format!(
                 "{senders} sent it to {name} {count}, and none arrived; {subject} {past} the last \
-                 attempt at {at}. No other had followed {by_end}{although}.{late_sender}"
+                 attempt, sent at {at}. No other had followed {by_end}{although}.{late_sender}"
             );
         }
 

@@ -27,6 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support::words::abridge;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -119,7 +120,7 @@ impl<'a> Values<'a> {
                 item.given.push((operation.begun, node));
             } else if let (Some(shown), Some(ended)) = (operation.shown.clone(), operation.ended) {
                 // Only a successful read has `shown`, the integers that it returned.
-                let non_integer = operation.answer.get("other").map(Json::to_string);
+                let non_integer = operation.answer.get("other").map(abridge);
                 reads.push(Read {
                     node,
                     begun: operation.begun,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Items, Witness, unquoted};
 use crate::explain::causes::timeline::Exchanges;
 use crate::recording::reader::{Completion, Message, Operation, Recorded};
-use crate::support::words::times;
+use crate::support::words::{abridge, times};
 use crate::workloads::Problems;
 
 /// Above this, a 64-bit float cannot represent every integer.
@@ -89,7 +89,7 @@ impl<'a> Items<'a> for Ids<'a> {
     /// The requests that returned the same id, or the only one if the id is unique.
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let id = item.trim_matches('"');
-        let title = format!("id {id}");
+        let title = format!("id {}", abridge(id));
         let Some(duplicate) = self.duplicates.get(id) else {
             let has_id = |each: &&Operation<'_>| id_of(each).as_deref() == Some(id);
             let Some(only) = self.run.operations.iter().find(has_id) else {

@@ -50,7 +50,7 @@ mod order;
 
 use std::collections::BTreeMap;
 
-use crate::support::words::{name_some, plural};
+use crate::support::words::{abridge, name_some, plural};
 use crate::workloads::{Operation, OperationId, Problems, Verdict};
 use committed::Committed;
 use final_polls::FinalPolls;
@@ -139,7 +139,8 @@ impl KafkaChecker {
     /// Reports a non-integer key or message in a poll. Clients only use integers.
     pub fn handle_unknown_item(&mut self, node: &str, item: &str) {
         self.problems.add(format!(
-            "a poll at {node} returned {item}, which no client sent"
+            "a poll at {node} returned {}, which no client sent",
+            abridge(item)
         ));
     }
 

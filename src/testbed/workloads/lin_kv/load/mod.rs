@@ -9,6 +9,7 @@
 
 use std::time::Duration;
 
+use crate::support::words::abridge;
 use hubcast::json::{Json, Object};
 use hubcast::message::ErrorCode;
 
@@ -129,7 +130,8 @@ impl LinKv {
             Some(other) => {
                 let (node, key) = (&read.node, read.field("key"));
                 let text = format!(
-                    "{node} returned {other} for key {key}, but clients only write integers"
+                    "{node} returned {} for key {key}, but clients only write integers",
+                    abridge(other)
                 );
                 let id = read.operation_id();
                 let found = Contradiction::new(key, AnomalyKind::NotAnInteger, [], id, text);
