@@ -19,8 +19,8 @@ const MAX_IDLE_TURNS: usize = 5;
 /// How many turns it may take at one instant. Without latency, two stars can keep each other awake.
 const MAX_TURNS: usize = 5000;
 
-/// How many bytes are kept of what a star logs in a turn that does not end.
-const MAX_STUCK_LOG: usize = 200;
+/// How many of the last bytes are kept of what a star logs in a turn that does not end.
+const MAX_STUCK_LOG: usize = 1000;
 
 /// What the stepper's way of including the star adds to the paths in panics and `dbg!`.
 const DETOUR: &str = "testbed/nodes/lesson/../../../";
@@ -100,7 +100,9 @@ impl Node for SteppedStar {
 
         if matches!(self.state, TurnEnd::Stuck) {
             self.partial.clear();
-            stderr.truncate(MAX_STUCK_LOG);
+            if let Some(excess) = stderr.len().checked_sub(MAX_STUCK_LOG) {
+                stderr.splice(..excess, format!("({excess} bytes left out)\n").bytes());
+            }
         }
         if !stderr.is_empty() {
             self.write_log(&stderr);
