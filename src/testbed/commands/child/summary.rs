@@ -299,7 +299,7 @@ pub fn merge_screens(runs: &[(&str, &Summary)], total: String, is_verbose: bool)
             others +=
                 &(evidence + &note(&screen.problems) + &note(&screen.verdict) + &screen.commands);
         } else {
-            others += &(note(&screen.verdict) + &note(&screen.problems));
+            others += &(note(&screen.verdict) + &note(&screen.problems) + &screen.commands);
             merged.has_more |= !evidence.is_empty();
         }
     }

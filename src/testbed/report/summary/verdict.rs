@@ -98,8 +98,8 @@ impl ExplainedRun {
         }
 
         if self.fails_by_last_partition {
-            let text = "Only the last partition cost data. It outlasts the requests, which is \
-                        stricter than Fly.io's run. For the official one:";
+            let text = "The last partition can explain all the missing data. It outlasts the \
+                        requests, which is stricter than Fly.io's run. For the official one:";
             let command = self.options.official_command();
             Some(format!("{}test:   {command}\n", layout.indented(text)))
         } else if self.lacks_evidence && self.is_available() {
