@@ -403,6 +403,7 @@ fn the_suite_runs_every_binary_and_ends_with_its_total() {
     for output in ["--exact", "--nocapture"] {
         let mut command = Command::new(tree.dir.join("run.sh"));
         command.args(["test", "--profile", "dev", "--", "mistyped", output]);
+        command.current_dir(&tree.dir);
         run_command(101, command)
             .printed()
             .assert_contains("No test ran");

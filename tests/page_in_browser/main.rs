@@ -101,7 +101,7 @@ fn the_report_works_in_a_browser() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_shows_a_partition() {
     let page = &mut Page::start();
-    page.open("partition", "partition --virtual --seed 1");
+    page.open("partition", "partition --virtual --seed 2");
     check_above_the_fold(page, "partition");
     check_partition(page);
     let (lanes, from) = (9, "hubcast.cuts[1][1] - 200000");

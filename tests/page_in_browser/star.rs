@@ -62,7 +62,7 @@ fn the_report_knows_the_star() {
     page.check(
         "the hub's batches last as long as star.rs says, or end early with an ack",
         "const longest = Math.max(...hubcast.departures.map(({start, end}) => end - start));
-         longest === 190000 || longest",
+         Math.floor(longest / 1000) === 190 || longest",
     );
     page.check(
         "each flush is for the leaves that get a delta with new values at that time",

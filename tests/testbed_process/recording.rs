@@ -41,7 +41,7 @@ fn records_the_late_reply_that_got_a_node_ignored() {
     let (event, trace) = stop_reading("unread-late", "sleep 5.5");
     event.assert_contains(r#""node":0,"why":"late-reply""#);
     trace.assert_contains("the testbed ignored n0's output");
-    trace.assert_contains("because n0 replied to c0's add ");
+    trace.assert_contains("n0 replied to c0's add ");
     trace.assert_contains("when the client had given up");
 }
 

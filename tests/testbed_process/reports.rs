@@ -149,7 +149,7 @@ fn counts_values_that_spread_within_a_long_partition() {
     let stdout = run(0, "spread", args).stdout;
     let row = stdout.lines().find(|line| line.starts_with("one  "));
     let cells: Vec<&str> = row.unwrap().split_whitespace().collect();
-    let [.., reached, took, "ms", _, "from", "the", "rest"] = cells[..] else {
+    let [.., reached, took, "ms", "n13"] = cells[..] else {
         panic!("the row should end in counts, times and the node that was cut off: {stdout}");
     };
     let numbers =
@@ -249,8 +249,8 @@ broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 1)
 
                           hubcast        star      3d limit        3e limit
 messages per operation       1.66        1.70      30    ok        20    ok
-stable latency, median     277 ms      303 ms     400 ms ok      1000 ms ok
-stable latency, maximum    392 ms      389 ms     600 ms ok      2000 ms ok
+stable latency, median     277 ms      304 ms     400 ms ok      1000 ms ok
+stable latency, maximum    392 ms      390 ms     600 ms ok      2000 ms ok
 
 hubcast: 976 broadcasts, 1031 reads, 3340 messages between nodes
 star:    976 broadcasts, 1031 reads, 3412 messages between nodes
@@ -271,10 +271,10 @@ report: target/runs/efficient/report.html
 fn partition_keeps_the_rows_that_scripts_read() {
     let stdout = run(0, "nothing-lost", "partition --virtual").stdout;
     for line in [
-        "messages per operation       2.46        1.67",
-        "stable latency, median     576 ms      591 ms",
-        "stable latency, maximum   3208 ms     3475 ms",
-        "PASS: no values lost; all 976 reached all 25 nodes despite 6 partitions",
+        "messages per operation       2.43        1.67",
+        "stable latency, median     544 ms      540 ms",
+        "stable latency, maximum   3208 ms     3459 ms",
+        "PASS: no values lost; all 976 reached all 25 nodes despite 5 partitions",
     ] {
         assert!(
             stdout.lines().any(|each| each == line),

@@ -226,7 +226,7 @@ fn one_run_of_nonsense_per_workload_does_not_crash_the_testbed() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn nonsense_messages_never_crash_the_testbed() {
-    check_nonsense(std::env::var("SEEDS").map_or(60, |seeds| seeds.parse().unwrap()));
+    check_nonsense(std::env::var("SEEDS").map_or(150, |seeds| seeds.parse().unwrap()));
 }
 
 fn check_nonsense(seeds: u64) {

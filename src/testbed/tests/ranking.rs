@@ -175,7 +175,7 @@ fn flood() -> Flood {
     }
 }
 
-/// The screen of a single run, which must fit the terminal if the run fails.
+/// The screen of a single run.
 fn show(result: &ExplainedRun) -> String {
     let text = result.report(Layout::for_terminal());
     let headline =
