@@ -1,4 +1,4 @@
-//! Hosts a run's nodes: as processes in real time, or in memory in virtual time.
+//! Hosts a run's nodes: as processes in real time, or simulated in virtual time.
 //!
 //! | module | content |
 //! |---|---|

@@ -23,9 +23,9 @@ const STAR_FILES: [&str; 4] = [
 pub enum Kind {
     /// A build of hubcast. It runs as a process, and understands hubcast's options.
     Hubcast,
-    /// The lesson's `flood`, which can also run in memory.
+    /// The lesson's `flood`, which can also run in virtual time.
     Flood,
-    /// The lesson's `star`, which can also run in memory.
+    /// The lesson's `star`, which can also run in virtual time.
     Star,
     /// Anything else. It only ever runs as a process.
     External,

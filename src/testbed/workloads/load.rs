@@ -186,8 +186,9 @@ pub trait Load: Debug {
     fn verdict(&self) -> Verdict;
 }
 
-/// How to measure recovery from a fault. The observer reads from each node until it returns
-/// everything that was accepted before the fault ended.
+/// How to measure recovery from a fault if the recording cannot tell, which is only done for hubcast's
+/// own node. The observer reads from each node until it returns everything that was accepted before
+/// the fault ended.
 pub trait Recovery {
     /// Marks everything accepted so far as *required*, and returns how many items that is. The more
     /// there are, the less often the observer reads.

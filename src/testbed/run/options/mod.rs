@@ -101,7 +101,7 @@ pub struct Options {
     pub seed: u64,
     /// Whether `--seed` was given.
     pub has_seed: bool,
-    /// Whether the nodes are in memory, on a virtual clock.
+    /// Whether the nodes run on a virtual clock.
     pub virtual_time: bool,
     /// Whether to use the real Maelstrom.
     pub maelstrom: bool,
