@@ -251,6 +251,7 @@ broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 1)
 messages per operation       1.66        1.70      30    ok        20    ok
 stable latency, median     277 ms      304 ms     400 ms ok      1000 ms ok
 stable latency, maximum    392 ms      390 ms     600 ms ok      2000 ms ok
+bytes per operation           280         283
 
 hubcast: 976 broadcasts, 1031 reads, 3340 messages between nodes
 star:    976 broadcasts, 1031 reads, 3412 messages between nodes
