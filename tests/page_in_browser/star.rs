@@ -48,6 +48,16 @@ fn check_centre(page: &mut Page, hub: Option<usize>) {
     );
 }
 
+/// Writes a copy of the Python program at `path` with one replacement, and returns its quoted path.
+fn edit(name: &str, path: &str, from: &str, to: &str) -> String {
+    let source = fs::read_to_string(root().join(path)).unwrap();
+    assert!(source.contains(from), "{path} should contain {from}");
+    let program = format!("{DIR}/{name}.py");
+    fs::write(&program, source.replace(from, to)).unwrap();
+    fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
+    quote(program)
+}
+
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_knows_the_star() {
@@ -133,13 +143,7 @@ fn the_report_draws_any_hub_in_the_centre() {
             r#"field(body, "node_ids", list)[::-1])"#,
         ),
     ] {
-        let source = fs::read_to_string(root().join(path)).unwrap();
-        assert!(source.contains(from), "{path} should contain {from}");
-        let program = format!("{DIR}/{name}.py");
-        fs::write(&program, source.replace(from, to)).unwrap();
-        fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
-
-        page.open(name, &format!("{run} {}", quote(program)));
+        page.open(name, &format!("{run} {}", edit(name, path, from, to)));
         page.save_viewport(name);
         check_centre(page, Some(4));
         let is_port = path == "src/star.py";
@@ -153,6 +157,28 @@ fn the_report_draws_any_hub_in_the_centre() {
 
     page.open("no-hub", &format!("{run} flood --virtual"));
     check_centre(page, None);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_report_takes_no_variation_for_the_star() {
+    let page = &mut Page::start();
+    let run = "workload broadcast --node-count 3 --rate 40 --time-limit 2 --quiet 3 --bin";
+    let send = r#"send(me, name, type="delta", "#;
+    let delta = format!("{send}offset=link.acked, values=join(values)");
+    let once = format!("{send}offset=link.sent, values=join(values[link.sent - link.acked:])");
+    let whole = format!(
+        "link.all = getattr(link, 'all', [])[:link.acked] + values; \
+         {send}offset=0, values=join(link.all)"
+    );
+
+    for (name, to) in [("each-once", once), ("whole-stream", whole)] {
+        let program = edit(name, "src/star.py", &delta, &to);
+        page.open(name, &format!("{run} {program}"));
+        page.check("no batches are inferred", "!hubcast.departures.length");
+        page.check_console();
+    }
     page.finish();
 }
 

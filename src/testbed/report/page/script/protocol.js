@@ -47,9 +47,24 @@ const isStarDelta = ({src, dest, body}) =>
   (body.values ?? []).every(Number.isInteger) &&
   [src, dest].filter(name => name === data.names[trafficHub]).length === 1;
 
+/**
+ * Whether the offsets follow the acks, as the star's do. They run ahead in a variation that sends
+ * each value once, and stay at 0 in one that sends its whole stream.
+ * @returns {boolean}
+ */
+const offsetsFollowAcks = () => {
+  const acks = new Set();
+  for (const {src, dest, body} of traffic) {
+    if (body.offset > 0 && !acks.has(`${dest} ${src} ${body.offset}`)) return false;
+    acks.add(`${src} ${dest} ${body.ack}`);
+  }
+  return traffic.some(({body}) => body.offset > 0) || traffic.every(({body}) => body.ack <= 1);
+};
+
 const isHubcast = !data.foreign;
 /** Whether the nodes are the star, or a port of it: they have streams and batches, but no more. */
-const isStar = !isHubcast && data.has_integers && trafficHub >= 0 && traffic.every(isStarDelta);
+const isStar =
+  !isHubcast && data.has_integers && trafficHub >= 0 && traffic.every(isStarDelta) && offsetsFollowAcks();
 // A port may write an empty list as null, as Go does.
 if (isStar) for (const {body} of traffic) body.values ??= [];
 /** Whether the report knows nothing about the nodes' protocol. */
