@@ -252,6 +252,15 @@ pub fn check_play_with_user_node(page: &mut Page) {
         "until(isQuiet).then(drawn).then(() => $('say').textContent)
            .then(text => text === 'The nodes are silent, but 11 is missing from n0.' || text)",
     );
+    page.check(
+        "play: late news of an arrival is no silence",
+        "const {end, messages} = run;
+         run.end = liveNow() - run.latency - 300;
+         run.messages = [{...messages[0], sent: run.end, end: Infinity, fate: ''}];
+         const wasQuiet = isQuiet();
+         Object.assign(run, {end, messages});
+         !wasQuiet",
+    );
     page.save_viewport("play-own-node");
     page.check(
         "play: stderr is hidden at first",

@@ -18,8 +18,10 @@ const liveNow = () => performance.now() + clockOffset - run.zero - LIVE_DELAY;
 const lastStepBy = time => story.steps.findLast(({at, kind}) => at <= time && kind !== 'end')?.at ?? 0;
 /** The moment that a live page shows. It stops shortly after the last event, to keep that in view. */
 const liveMoment = () => Math.max(0, Math.min(liveNow(), Math.max(run.end, lastStepBy(liveNow())) + 3.5 * run.latency));
+/** When the last message in flight should arrive. On a busy machine, the page hears of that late. */
+const lastArrivalDue = () => (run.messages.findLast(({fate}) => fate === '')?.sent ?? -Infinity) + run.latency;
 /** Whether the story has no more steps, and the nodes have fallen silent. */
-const isQuiet = () => liveNow() > Math.max(lastStepBy(Infinity), run.end + Math.max(QUIET_TIME, run.latency));
+const isQuiet = () => liveNow() > Math.max(lastStepBy(Infinity), Math.max(run.end, lastArrivalDue()) + Math.max(QUIET_TIME, run.latency));
 /** Whether nothing has happened since the time on screen, so that acting then is the same as acting now. */
 const isUpToDate = () => DATA.isLive && !hasEnded && !isRestarting && t >= Math.max(run.end, lastStepBy(Infinity)) && liveNow() > t;
 
