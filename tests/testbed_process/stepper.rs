@@ -81,6 +81,42 @@ fn a_log_line_is_a_row_at_its_node_and_time() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
+fn a_huge_log_cannot_flood_a_trace() {
+    let log = r#"eprintln!("{}", "x".repeat(9000)); for _ in 0..9000 { eprintln!("again"); }"#;
+    let dir = compile_edit("huge-log", (SENT, &format!("{SENT} {log}")), STEPPER);
+    let stdout = run_command(0, testbed_beside(&dir, "trace --bin star")).stdout;
+    assert_eq!(stdout.matches("n0's log: again").count(), 499);
+    assert!(stdout.matches('x').count() < 3 * 600);
+    stdout.assert_contains("the rest is in node-logs/n0.log");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_turn_that_logs_forever_keeps_only_its_end() {
+    let log = r#"let line = "x".repeat(1 << 20); loop { eprintln!("{line}"); }"#;
+    let dir = compile_edit("endless-log", ("link.ack_at = None;", log), STEPPER);
+    let printed = run_command(1, testbed_beside(&dir, "trace --bin star")).printed();
+
+    let (before, _) = printed.split_once(" bytes left out)").unwrap();
+    let bytes: usize = before.rsplit('(').next().unwrap().parse().unwrap();
+    assert!(bytes < 257 << 20 && printed.len() < 5000, "{printed}");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn stars_that_keep_each_other_awake_are_stopped() {
+    let ack = "link.received = link.received.max(offset + values.len());";
+    let ack_every_ack = format!("{ack} link.ack_at = Some(now);");
+    let dir = compile_edit("ping-pong", (ack, &ack_every_ack), STEPPER);
+    let args = "test -w broadcast --virtual --bin star --node-count 2 --latency 0";
+    let printed = run_command(1, testbed_beside(&dir, args)).printed();
+    printed
+        .unwrapped()
+        .assert_contains("woke 5000 times at one instant");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_log_names_a_field_that_was_renamed_at_one_end() {
     let dir = compile_edit("renamed", (r#"("offset", &"#, r#"("seq", &"#), STEPPER);
     for args in ["trace", "efficient --virtual --node-count 3 --rate 5"] {

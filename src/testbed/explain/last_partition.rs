@@ -57,3 +57,25 @@ fn had_counters_recovered(run: &Recorded<'_>, start: Instant) -> bool {
         .filter_map(|read| read.answer.get("value").and_then(Json::as_int))
         .all(|sum| sum >= earlier)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explain::causes::tests::sample::Sample;
+
+    #[test]
+    fn a_counter_that_was_already_behind_is_not_excused() {
+        for (sum, expected) in [(0, false), (5, true)] {
+            let mut sample = Sample::new(&["n0", "n1"]);
+            let add = r#""op":"add","delta":5"#;
+            sample.add_op([1000, 1000], (0, "n0"), add, add);
+            sample.add_op([8500, 8500], (0, "n0"), add, add);
+            let reply = format!(r#""op":"read","value":{sum}"#);
+            sample.add_op([9500, 9500], (1, "n1"), r#""op":"read""#, &reply);
+
+            let files = sample.into_files();
+            let start = Instant::from_millis(9000);
+            assert_eq!(had_counters_recovered(&files.parse(), start), expected);
+        }
+    }
+}

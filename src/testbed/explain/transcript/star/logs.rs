@@ -8,10 +8,14 @@ use super::LaneMark;
 use crate::explain::causes::diagram::Sentence;
 use crate::nodes::read_log;
 use crate::recording::reader::{Party, Recorded};
+use crate::support::words::shorten_to;
 use crate::workloads::Mark;
 
 /// The most characters that a row shows of a line.
 const MAX_SHOWN: usize = 500;
+
+/// The most lines shown of one log: enough for a few `dbg!(&self)`, but not for a runaway loop.
+const MAX_ROWS: usize = 500;
 
 /// A row for each line that the nodes logged during the story, with its place in the recording. A
 /// panic is left to the verdict.
@@ -27,15 +31,16 @@ pub fn list_log_rows(run: &Recorded<'_>) -> Vec<(Mark, Sentence)> {
             .take_while(|(_, line)| !is_panic(line))
             .filter(|(at, line)| *at >= begin && !line.trim().is_empty());
 
-        for (at, mut line) in lines {
-            if let Some((end, _)) = line.char_indices().nth(MAX_SHOWN) {
-                line.replace_range(end.., "...");
-            }
+        for (count, (at, line)) in lines.take(MAX_ROWS + 1).enumerate() {
+            let words = if count < MAX_ROWS {
+                format!("{name}'s log: {}", shorten_to(&line, MAX_SHOWN))
+            } else {
+                format!("the rest is in node-logs/{name}.log")
+            };
 
             let time = Instant::ZERO + (at - begin);
             let turn = turns.get(&(Party::Node(node), time));
             let index = run.began.index.max(turn.copied().unwrap_or_default());
-            let words = format!("{name}'s log: {line}");
             let row = Sentence::at_nodes(time, &[node], LaneMark::Event, words);
             rows.push((Mark { index, time }, row));
         }
