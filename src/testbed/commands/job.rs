@@ -144,11 +144,8 @@ fn print_previous_run(options: &Options, program: Option<&Path>) {
     if let Some(fingerprint) = previous::fingerprint(options, program)
         && let Some(figures) = previous::find_figures(&caller::runs_dir(), &fingerprint)
     {
-        let parts = Vec::from_iter(
-            format!("previous run: {figures}")
-                .split(", ")
-                .map(String::from),
-        );
+        let text = format!("previous run: {figures}");
+        let parts = Vec::from_iter(text.split(", ").map(String::from));
         let _ = io::stderr().write_all(Layout::for_terminal().list(&parts).as_bytes());
     }
 }

@@ -126,7 +126,8 @@ pub fn shorten_to(text: &str, length: usize) -> String {
     }
 }
 
-/// The start of something that a node has sent, to quote in a sentence.
+/// The start of something that a node has sent. It takes about a line, since one sentence may quote
+/// several such things.
 pub fn abridge(sent: impl ToString) -> String {
     shorten_to(&sent.to_string(), 100)
 }

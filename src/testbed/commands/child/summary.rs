@@ -109,16 +109,14 @@ impl Summary {
     /// The summary as one line of JSON.
     pub fn encode(&self) -> String {
         let column = &self.column;
-        let Screen {
-            figures,
-            evidence,
-            problems,
-            verdict,
-            commands,
-            has_more,
-            ..
-        } = self.screen.clone();
-        let sections = [figures, evidence, problems, verdict, commands];
+        let screen = self.screen.clone();
+        let sections = [
+            screen.figures,
+            screen.evidence,
+            screen.problems,
+            screen.verdict,
+            screen.commands,
+        ];
         let metrics = column.metrics;
         let numbers = [
             metrics.messages_per_op,
@@ -136,7 +134,7 @@ impl Summary {
             encode_strings(&self.figures),
             encode_strings(self.stall_warning.as_slice()),
             encode_strings(&sections),
-            Json::Bool(has_more),
+            Json::Bool(screen.has_more),
             encode_strings(&numbers),
             encode_strings(&column.recoveries),
             Json::String(column.counts.as_str().into()),

@@ -39,7 +39,7 @@ fn locate() -> io::Result<PathBuf> {
     Ok(testbed.with_file_name("star-stepper"))
 }
 
-/// Cargo builds no other programs for unit tests, so they compile their own stepper.
+/// Cargo does not build the binaries for unit tests, so they compile their own stepper.
 #[cfg(test)]
 fn locate() -> io::Result<PathBuf> {
     static PATH: std::sync::LazyLock<PathBuf> = std::sync::LazyLock::new(|| {

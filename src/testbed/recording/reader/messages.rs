@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::rc::Rc;
 
-use crate::support::words::abridge;
 use hubcast::json::Json;
 
 use super::body::Body;
@@ -17,6 +16,7 @@ use super::{Message, Outage, Partition, Party, Recorded, Unread};
 use crate::nodes::stalls::Stall;
 use crate::recording::event::{NodeChange, RunEvent, text_of};
 use crate::recording::stream::{Span, Stream};
+use crate::support::words::abridge;
 use crate::workloads::Mark;
 
 /// Creates the bodies of one file's messages. There are only a few message types, so the bodies

@@ -43,10 +43,8 @@ impl Engine<'_> {
             self.counts.busy_nodes = self.host.busy_nodes();
             self.counts.stopped_readers = self.host.stopped_readers();
             self.counts.unfinished_line = self.counts.timeouts.iter().find_map(|timeout| {
-                let (name, clause) = (
-                    &self.node_ids[timeout.node],
-                    self.host.partial_line(timeout.node),
-                );
+                let name = &self.node_ids[timeout.node];
+                let clause = self.host.partial_line(timeout.node);
                 (!clause.is_empty()).then(|| format!("requests to {name} timed out{clause}"))
             });
         }

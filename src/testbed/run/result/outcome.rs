@@ -87,12 +87,8 @@ impl RunResult {
     /// The findings that decide the run.
     pub fn ranking(&self) -> Ranking {
         let mut ranking = Ranking::new(self.findings(), &self.delays());
-        if self
-            .counts
-            .cpu
-            .as_ref()
-            .is_some_and(|cpu| cpu.is_bottleneck())
-        {
+        let cpu = self.counts.cpu.as_ref();
+        if cpu.is_some_and(|cpu| cpu.is_bottleneck()) {
             ranking.lead_with_messages();
         }
         ranking

@@ -39,7 +39,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
-use hubcast::message::clip;
 
 use super::element::{Element, Fate};
 use crate::support::words::{abridge, name_some, plural, times, was_or_were};
@@ -111,7 +110,6 @@ impl Set {
     fn report_format(&mut self, node: &str, element: &Json<'_>, description: &'static str) {
         let is_first = self.wrong_formats.insert((node.to_owned(), description));
         if is_first {
-            let element = clip(&element.to_string());
             self.problems.add_unusable_reply(format!(
                 "{node} returned {description}, such as {}",
                 abridge(element)

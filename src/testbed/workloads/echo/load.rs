@@ -5,10 +5,10 @@
 //! a known outcome that echoes nothing, so it makes the run invalid. Unknown outcomes are ignored:
 //! timeouts, indefinite errors and malformed replies.
 
-use crate::support::words::abridge;
 use hubcast::json::{Json, Object};
 
 use crate::support::rng::Rng;
+use crate::support::words::abridge;
 use crate::workloads::{
     AnomalyKind, Contradiction, Kind, Load, Operation, Problems, Profile, Verdict,
 };

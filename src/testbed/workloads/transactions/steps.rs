@@ -1,9 +1,9 @@
 //! The JSON encoding of transactions. Each step consists of a kind, a key and a value:
 //! `[["r",1,null],["w",2,5]]`.
 
-use crate::support::words::abridge;
 use hubcast::json::Json;
 
+use crate::support::words::abridge;
 use crate::workloads::elements;
 
 pub fn encode<'a>(steps: impl Iterator<Item = (&'static str, i64, Json<'a>)>) -> Json<'a> {

@@ -7,9 +7,9 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-use crate::support::words::abridge;
 use hubcast::json::Json;
 
+use crate::support::words::abridge;
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdict};
 
 /// Every id returned so far.

@@ -27,7 +27,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::words::abridge;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -35,6 +34,7 @@ use super::fields::{Carriers, Item, Read, find_carriers};
 use super::replay::replay;
 use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
 use crate::recording::reader::{Message, Operation, Party, Recorded};
+use crate::support::words::abridge;
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
 use backlog::Handovers;

@@ -15,7 +15,7 @@ use super::{Exchanges, Focus, body, count_kinds, key_of};
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
 use crate::recording::reader::{Completion, Operation, Outage, Partition, Party, Recorded};
-use crate::support::words::{abridge, seconds};
+use crate::support::words::seconds;
 
 /// A message that takes longer than this is marked with its arrival time.
 const SLOW_DELIVERY: Duration = Duration::from_millis(3);
@@ -153,10 +153,7 @@ fn add_delivery_notes(
         && exchanges.request(index).is_none()
     {
         let id = body::clip(&id.to_string());
-        notes.push(format!(
-            "in_reply_to={} matches no open request",
-            abridge(id)
-        ));
+        notes.push(format!("in_reply_to={id} matches no open request"));
     }
 }
 

@@ -9,12 +9,12 @@
 
 use std::time::Duration;
 
-use crate::support::words::abridge;
 use hubcast::json::{Json, Object};
 use hubcast::message::ErrorCode;
 
 use super::checker::Registers;
 use crate::support::rng::Rng;
+use crate::support::words::abridge;
 use crate::workloads::linearizable::Action;
 use crate::workloads::{
     AnomalyKind, Contradiction, Kind, Load, Operation, Problems, Profile, Verdict,
