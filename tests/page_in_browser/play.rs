@@ -242,15 +242,20 @@ pub fn check_play_with_user_node(page: &mut Page) {
         "play: a node that never sends again leaves another without the value",
         "until(() => $('values').querySelector('[data-why]')).then(() => valuesAt(0, t).values.length === 0)",
     );
-    page.eval("$('values').querySelector('[data-why]').click()");
+    page.check(
+        "play: the headline names the missing value",
+        "until(isQuiet).then(drawn).then(() => $('say').textContent)
+           .then(text => text === 'The nodes are silent, but 11 is missing from n0.' || text)",
+    );
+    page.eval("window.endBeforeWhy = run.end; $('values').querySelector('[data-why]').click()");
     page.check(
         "play: 'why?' says so",
         "until(() => $('answer').textContent.includes('.') && $('answer').textContent).then(text => /^n2 sent it to n0 at 0\\.\\d+ s, but the network dropped/.test(text) || text)",
     );
     page.check(
-        "play: the headline names the missing value",
-        "until(isQuiet).then(drawn).then(() => $('say').textContent)
-           .then(text => text === 'The nodes are silent, but 11 is missing from n0.' || text)",
+        "play: the reads for 'why?' do not end the silence",
+        "ask('lines/0/0').then(({next}) => until(() => cursor.bytes >= next)).then(drawn)
+           .then(() => run.end === endBeforeWhy && /^The nodes are silent/.test($('say').textContent) || $('say').textContent)",
     );
     page.check(
         "play: late news of an arrival is no silence",

@@ -56,16 +56,18 @@ const describeReply = ({kind, value}, body) => {
 /** @type {(request: ClientRequest) => boolean} */
 const isValueRequest = ({kind}) => kind === 'broadcast' || kind === 'send';
 
-/** @type {(at: number, client: number, node: number, body: any) => void} */
+/** @type {(at: number, client: number, node: number, body: any) => boolean} Returns false for a read for "why?". */
 const addRequest = (at, client, node, body) => {
   const [value, words] = describeRequest(body, node) ?? [];
-  if (!words || (value === '?' && client >= CLIENTS * run.nodes)) return;
+  if (value === '?' && client >= CLIENTS * run.nodes) return false;
+  if (!words) return true;
   run.lastInput[node] = at;
   const request = {t: at, node, value, kind: body.type, delta: body.type === 'add' ? body.delta : 0, txn: body.type === 'txn' ? body.txn : [], confirmed: Infinity};
   run.requests.push(request);
   inferValues(at, node, body);
   run.waiting.set(`${client} ${asText(body.msg_id)}`, request);
   tell(at, words);
+  return true;
 };
 
 /**
@@ -81,19 +83,8 @@ const inferValues = (at, node, body) => {
   if (added.length) run.values[node].push({t: at, values: [...new Set([...known, ...added.map(each => each.value)])]});
 };
 
-/**
- * A reply gets a sentence only if it says more than ok. A malformed one is quoted.
- * @type {(at: number, client: number, node: number, body: any) => void}
- */
-const addReply = (at, client, node, body) => {
-  if (isCounter() && Number.isInteger(body.value)) run.values[node].push({t: at, values: [body.value]});
-  const key = `${client} ${asText(body.in_reply_to)}`;
-  const request = run.waiting.get(key);
-  if (!request) return;
-  run.waiting.delete(key);
-  const words = describeReply(request, body) ?? ` in an unexpected format: ${asText(body)}`;
-  if (words) tell(at, `n${node} replies${words}`);
-  if (body.type === 'error') return;
+/** @type {(at: number, node: number, request: ClientRequest, body: any) => void} */
+const confirmRequest = (at, node, request, body) => {
   request.confirmed = at;
   if (request.kind === 'send' && Number.isInteger(body.offset)) request.offset = body.offset;
   if (request.kind !== 'txn' || !isListOfLists(body.txn)) return;
@@ -101,4 +92,21 @@ const addReply = (at, client, node, body) => {
   const known = new Map(valuesAt(node, at).values.map(each => /** @type {[string, string]} */ (each.split('='))));
   for (const [, name, value] of request.txn) if (value !== null) known.set(asText(name), asText(value));
   run.values[node].push({t: at, values: [...known].map(each => each.join('='))});
+};
+
+/**
+ * Returns whether the page shows the request. A reply gets a sentence only if it says more than ok.
+ * A malformed one is quoted.
+ * @type {(at: number, client: number, node: number, body: any) => boolean}
+ */
+const addReply = (at, client, node, body) => {
+  if (isCounter() && Number.isInteger(body.value)) run.values[node].push({t: at, values: [body.value]});
+  const key = `${client} ${asText(body.in_reply_to)}`;
+  const request = run.waiting.get(key);
+  if (!request) return false;
+  run.waiting.delete(key);
+  const words = describeReply(request, body) ?? ` in an unexpected format: ${asText(body)}`;
+  if (words) tell(at, `n${node} replies${words}`);
+  if (body.type !== 'error') confirmRequest(at, node, request, body);
+  return true;
 };

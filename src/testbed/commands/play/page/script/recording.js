@@ -184,12 +184,13 @@ const addSend = (at, {id, message: {src, dest, body}}) => {
     if (!isReply) run.asked.add(`${src} ${asText(idOf(body.msg_id))}`);
     run.service = from === SERVICE ? src : dest;
   }
-  if (from >= 0 && to >= 0) addMessage(at, id, from, to, body);
-  else if (run.isOver) return false;
-  else if (to >= 0) addRequest(at, Number(src.slice(1)), to, body);
-  else if (from >= 0 && from !== SERVICE) addReply(at, Number(dest.slice(1)), from, body);
-  else return false;
-  return true;
+  if (from >= 0 && to >= 0) {
+    addMessage(at, id, from, to, body);
+    return true;
+  }
+  if (run.isOver) return false;
+  if (to >= 0) return addRequest(at, Number(src.slice(1)), to, body);
+  return from >= 0 && from !== SERVICE && addReply(at, Number(dest.slice(1)), from, body);
 };
 
 /** @type {(at: number, event: any) => void} */
