@@ -134,7 +134,8 @@ impl MessageBreakdown {
             Purpose::New => "delivered a new value".into(),
             Purpose::Back => "sent values straight back to their sender".into(),
             Purpose::Repeat if self.is_notable(purpose) => format!(
-                "repeated an earlier message, typically after {} (a round trip takes {})",
+                "repeated an earlier message, typically after {} (a round trip takes {} on the \
+                 wire)",
                 duration(self.repeat_delay),
                 duration(self.round_trip)
             ),
@@ -309,8 +310,9 @@ mod tests {
             describe(&format!("{BATCHES}\n{waste}"), 7.0),
             "of the 7.00 messages per operation, 2.00 delivered a new value, 1.00 sent values \
              straight back to their sender, 1.00 repeated an earlier message, typically after 50 \
-             ms (a round trip takes 40 ms), 1.00 were redundant (another route was faster), 1.00 \
-             were replies, 1.00 carried no value (ping). Values travelled 2.0 per message, of which 0.8 were new"
+             ms (a round trip takes 40 ms on the wire), 1.00 were redundant (another route was \
+             faster), 1.00 were replies, 1.00 carried no value (ping). Values travelled 2.0 per \
+             message, of which 0.8 were new"
         );
     }
 

@@ -522,7 +522,7 @@ impl<'a> Spread<'a> {
         // them. It returns `None` if the nodes do retry; then quote what this sender sent instead.
         let context = match (self.values.count_never_retried(), last.link()) {
             (Some(count @ 2..), _) => {
-                format!(" None of the {count} dropped messages had been retried.")
+                format!(" None of the {count} dropped messages with values had been retried.")
             }
             (None, Some((src, dest))) => self.describe_next(src, Some(dest), last.sent),
             _ => String::new(),

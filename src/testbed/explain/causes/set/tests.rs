@@ -46,7 +46,7 @@ fn shows_what_the_sender_did_after_a_drop_it_never_retried() {
     let never = text
         .replace("200 n0 n1", "200 n0 n2")
         .replace("[[5,5],", "[");
-    let count = "None of the 2 dropped messages had been retried.";
+    let count = "None of the 2 dropped messages with values had been retried.";
     check(&never, &format!("{sent} {count}"));
 }
 
