@@ -190,7 +190,8 @@ fn describe_omissions(
         .into_iter()
         .filter(|index| !shown.contains(index));
     let counts = count_kinds(hidden.map(|index| &run.messages[index]));
-    (!counts.is_empty()).then(|| format!("not shown: {}", list_kinds(&counts)))
+    let sender = run.name(Party::Node(operation.node?));
+    (!counts.is_empty()).then(|| format!("not shown: {} from {sender}", list_kinds(&counts)))
 }
 
 /// Describes outages of the timeline's nodes, and partitions that dropped one of its messages. The

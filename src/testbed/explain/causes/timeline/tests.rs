@@ -32,7 +32,7 @@ fn shows_at_most_twelve_messages_and_counts_the_rest() {
         "expected at most {MAX_MESSAGES} rows:\n{text}"
     );
     let hidden = 30 - text.matches("n0 -> seq-kv  cas").count();
-    text.assert_contains(&format!("(not shown: {hidden} cas messages)"));
+    text.assert_contains(&format!("(not shown: {hidden} cas messages from n0)"));
     text.assert_contains(&format!("Not shown: {} other messages", 2 * hidden));
     text.assert_contains("seq-kv rejected 30 of 30 cas calls (error 22).");
 }

@@ -109,7 +109,11 @@ fn a_shared_offset_is_shown_with_both_writes() {
     let explanation = sample.explain(None);
     let rule = "offset 0 of key 7 was assigned twice: to messages 1 and 2.";
     assert_shows(&explanation, &[rule]);
-    let expected = ["value=[1]", "value=[2]", "(not shown: 1 write message)"];
+    let expected = [
+        "value=[1]",
+        "value=[2]",
+        "(not shown: 1 write message from n0)",
+    ];
     assert_shows(&explanation, &expected);
 }
 
