@@ -39,7 +39,7 @@ fn locate() -> io::Result<PathBuf> {
     Ok(testbed.with_file_name("star-stepper"))
 }
 
-/// Cargo does not build the binaries for unit tests, so they compile their own stepper.
+/// Compiles a stepper for the unit tests, which cannot rely on `star-stepper` having been built.
 #[cfg(test)]
 fn locate() -> io::Result<PathBuf> {
     static PATH: std::sync::LazyLock<PathBuf> = std::sync::LazyLock::new(|| {

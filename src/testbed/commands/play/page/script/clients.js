@@ -56,11 +56,13 @@ const describeReply = ({kind, value}, body) => {
 /** @type {(request: ClientRequest) => boolean} */
 const isValueRequest = ({kind}) => kind === 'broadcast' || kind === 'send';
 
-/** @type {(at: number, client: number, node: number, body: any) => boolean} Returns false for a read for "why?". */
+/** @type {(at: number, client: number, node: number, body: any) => boolean} Returns whether the request is part of the story. */
 const addRequest = (at, client, node, body) => {
   const [value, words] = describeRequest(body, node) ?? [];
-  if (value === '?' && client >= CLIENTS * run.nodes) return false;
+  const isWhyRead = value === '?' && client >= CLIENTS * run.nodes;
+  if (isWhyRead) return false;
   if (!words) return true;
+
   run.lastInput[node] = at;
   const request = {t: at, node, value, kind: body.type, delta: body.type === 'add' ? body.delta : 0, txn: body.type === 'txn' ? body.txn : [], confirmed: Infinity};
   run.requests.push(request);

@@ -21,7 +21,11 @@ const liveMoment = () => Math.max(0, Math.min(liveNow(), Math.max(run.end, lastS
 /** When the last message in flight should arrive. On a busy machine, the page hears of that late. */
 const lastArrivalDue = () => (run.messages.findLast(({fate}) => fate === '')?.sent ?? -Infinity) + run.latency;
 /** Whether the story has no more steps, and the nodes have fallen silent. */
-const isQuiet = () => liveNow() > Math.max(lastStepBy(Infinity), Math.max(run.end, lastArrivalDue()) + Math.max(QUIET_TIME, run.latency));
+const isQuiet = () => {
+  const now = liveNow();
+  const silence = now - Math.max(run.end, lastArrivalDue());
+  return now > lastStepBy(Infinity) && silence > Math.max(QUIET_TIME, run.latency);
+};
 /** Whether nothing has happened since the time on screen, so that acting then is the same as acting now. */
 const isUpToDate = () => DATA.isLive && !hasEnded && !isRestarting && t >= Math.max(run.end, lastStepBy(Infinity)) && liveNow() > t;
 
