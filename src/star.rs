@@ -33,7 +33,7 @@
 //!   acknowledge its old stream, so it can lose later values too, or retransmit them forever.
 //!
 //! To watch it work, `trace` prints a short story message by message, and `play` lets you drop the
-//! messages yourself:
+//! messages yourself. Its tests, in `tests/star/`, take a few seconds:
 //!
 //! ```text
 //! rustc --edition 2024 -O src/star.rs --out-dir target
@@ -41,6 +41,7 @@
 //! ./run.sh play --bin star
 //! ./run.sh efficient --bin star
 //! ./run.sh partition --bin star --virtual
+//! ./run.sh test --test star
 //! ```
 //!
 //! `src/flood.rs` is the naive node that this one improves on, and `src/star.py` is
@@ -79,6 +80,9 @@ const RETRANSMIT_AFTER: Duration = Duration::from_millis(1400);
 const FULL_DELTA: usize = 1 << 20;
 
 /// A neighbour, and the streams to and from it.
+///
+/// At all times, `acked <= sent <= acked + unacked.len()`: we send only what we have queued, and the
+/// neighbour can acknowledge only what we have sent.
 #[derive(Debug, Default)]
 struct Link {
     neighbour: String,
@@ -90,7 +94,10 @@ struct Link {
     sent: usize,
     /// How many values we have received from the neighbour. This is our ack.
     received: usize,
-    /// When to send or retransmit `unacked`.
+    /// When to send `unacked`, or `None` if that is empty. It is one of three deadlines:
+    /// - the end of a batch of new values, which at a leaf is at once;
+    /// - a retransmission, if we have sent a delta and are waiting for its ack;
+    /// - the next part of a backlog, as soon as an ack has made room for it.
     send_at: Option<Instant>,
     /// The deadline for sending our ack.
     ack_at: Option<Instant>,
@@ -269,6 +276,7 @@ impl Star {
     pub fn end_turn(&mut self, now: Instant, out: &mut Vec<u8>) {
         let is_due = |time: Option<Instant>| time.is_some_and(|time| time <= now);
         for link in &mut self.links {
+            debug_assert!((link.acked..=link.acked + link.unacked.len()).contains(&link.sent));
             if !is_due(link.send_at) && !is_due(link.ack_at) {
                 continue;
             }
