@@ -187,9 +187,23 @@ fn check_scripts(node: &[&str]) {
 
 #[test]
 fn every_request_gets_one_reply_and_every_value_is_read_once() {
-    for node in [STAR, FLOOD, HUBCAST] {
+    for node in [FLOOD, HUBCAST] {
         check_scripts(node);
     }
+}
+
+#[test]
+fn flood_accepts_a_topology_that_does_not_list_it() {
+    let mut script = Script::new("n1");
+    script.request(r#""type":"topology","topology":{}"#, None);
+    script.check(FLOOD);
+}
+
+#[test]
+fn flood_logs_an_unknown_message_that_it_cannot_reply_to() {
+    let line = r#"{"src":"c1","dest":"n1","body":{"type":"fly"}}"#;
+    let exited = processes::run_with_input(Command::new(FLOOD[0]), line);
+    assert_eq!((&*exited.stdout, exited.stderr.lines().count()), ("", 1));
 }
 
 #[test]

@@ -63,10 +63,43 @@ run_suite() {
     exec target/test-runner "$@"
 }
 
+# Runs the star's tests and exits, if the arguments are `--test star`, filters, and the
+# harness's options after `--`. Cargo would first build all of our programs.
+try_star_suite() {
+    targets='' before='' is_harness=''
+    for argument; do
+        shift
+        case $is_harness:$before:$argument in
+        yes:*) set -- "$@" "$argument" ;;
+        :*:--) is_harness=yes ;;
+        :*:--test) ;;
+        :--test:* | :*:--test=*) targets=$targets/${argument#--test=} ;;
+        :*:-*) return 0 ;;
+        *) set -- "$@" "$argument" ;;
+        esac
+        before=$argument
+    done
+    [ "$targets" = /star ] || return 0
+
+    out=target/star-tests
+    rustc --edition 2024 src/star.rs --out-dir $out || exit 101
+    CARGO_BIN_EXE_star=$PWD/$out/star rustc --edition 2024 --test tests/star/main.rs \
+        --remap-path-prefix tests/star/../../src=src --out-dir $out || exit 101
+
+    case " $* " in *' --list '* | *' --help '* | *' -h '*) exec $out/main "$@" ;; esac
+    # The harness passes if a filter matches nothing.
+    listed=$($out/main --list "$@")
+    case $listed in
+    *': test'*) exec $out/main "$@" ;;
+    *) echo 'No test ran' >&2 && exit 101 ;;
+    esac
+}
+
 case $command in
 test)
     if ! is_testbed_run "$@"; then
         shift
+        try_star_suite "$@"
         run_suite "$@"
     fi
     ;;

@@ -10,7 +10,7 @@ use std::time::{Duration, UNIX_EPOCH};
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{empty_dir, output, quote, root, run_command, write_program};
+use processes::{empty_dir, output, quote, root, run_command, write_program, write_script};
 use text::Text;
 
 /// The calls of cargo that build `profile` and run a command line.
@@ -53,7 +53,7 @@ fn command(name: &str, script: &Path, args: &[&str]) -> Command {
 fn command_with_cargo(name: &str, script: &Path, args: &[&str], stub: &str) -> Command {
     let tools = make_tools_dir(name);
     write_program(&tools.join("cargo"), &format!("#!/bin/sh\n{stub}\n"));
-    write_program(&tools.join("rustc"), "#!/bin/sh\necho \"rustc $*\"\n");
+    write_program(&tools.join("rustc"), "#!/bin/sh\necho rustc\n");
     let mut command = Command::new(script);
     command.args(args).env("PATH", tools).current_dir("/");
     // Otherwise the choice would depend on what has been built in this tree.
@@ -433,6 +433,33 @@ fn test_commands_do_not_start_the_testbed() {
         ["test --profile quick -- --list"]
     );
     tree.calls("mutants")[0].assert_contains("test --quiet --target-dir target --test mutants");
+}
+
+#[test]
+fn only_the_stars_tests_with_harness_options_bypass_cargo() {
+    let tree = Tree::new("star-tests");
+    tree.touch("tests/runner/main.rs", 0);
+    tree.touch("target/star-tests/.keep", 0);
+    let harness =
+        "case $* in *mistyped*) ;; --list*) echo 'one: test' ;; *) echo \"main $*\" ;; esac";
+    write_script(&tree.dir.join("target/star-tests/main"), harness);
+    write_script(&tree.dir.join("target/test-runner"), "echo runner");
+
+    for (args, last_call) in [
+        ("--test star", "main "),
+        ("json --test=star", "main json"),
+        ("--test star a -- --exact b", "main a --exact b"),
+        ("--test star --release", "runner"),
+        ("--test star --test play", "runner"),
+        ("--test star_trace", "runner"),
+        ("star", "runner"),
+    ] {
+        let calls = tree.calls(&format!("test {args}"));
+        assert_eq!(calls.last().unwrap(), last_call, "for {args}");
+    }
+
+    let args = ["test", "--test", "star", "mistyped"];
+    run_command(101, command(tree.name, &tree.dir.join("run.sh"), &args));
 }
 
 #[test]

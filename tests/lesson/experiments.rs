@@ -75,8 +75,8 @@ fn apply(diff: &str) -> [String; 4] {
 struct Project(PathBuf);
 
 impl Project {
-    fn copy() -> Project {
-        let dir = empty_dir("experiments");
+    fn copy(name: &str) -> Project {
+        let dir = empty_dir(name);
         let mut copy = Command::new("cp");
         copy.args(["-R", "Cargo.toml", "README.md", "run.sh", "src", "tests"]);
         assert!(
@@ -118,7 +118,7 @@ fn every_diff_fits_the_star_and_the_readme_has_one_of_them() {
 #[test]
 #[ignore = "builds a copy of the project: ./run.sh lesson"]
 fn every_experiment_prints_what_the_page_shows() {
-    let project = Project::copy();
+    let project = Project::copy("experiments");
     let shows = |printed: &str, lines: &str| {
         lines
             .split("...\n")
@@ -157,6 +157,25 @@ fn every_experiment_prints_what_the_page_shows() {
     check_go_back_n(&project, &send_once.unwrap().diff);
     check_panic(&project);
     assert!(!project.0.join("target/release").exists());
+}
+
+#[test]
+#[ignore = "builds the star's tests four times: ./run.sh lesson"]
+fn the_clusters_tests_pass_each_solution_but_no_uncapped_backoff() {
+    let command = "./run.sh test --test star cluster";
+    assert!(read(PAGE).contains(command));
+    let project = Project::copy("exercises");
+
+    let exercises = &find_experiments()[8..];
+    for Experiment { title, diff, .. } in exercises {
+        let printed = project.run(diff, command);
+        assert!(printed.contains("result: ok. 2 "), "{title}:\n{printed}");
+    }
+
+    let uncapped = exercises[0].diff.replace(".min(2)", "");
+    let printed = project.run(&uncapped, command);
+    assert!(printed.contains("set SEED="), "without a cap:\n{printed}");
+    assert!(!project.0.join("target/quick").exists());
 }
 
 /// A star that discards a delta after a gap is correct, and its batches take as long as ever.

@@ -1,0 +1,297 @@
+//! Real stars on a faulty network in memory. Whatever it does to their messages, they promise that:
+//!
+//! - a read has every value that the node has accepted or shown before, once, and invents none;
+//! - every value is at every node within 10 s of the last fault;
+//! - soon after that, every node sleeps.
+//!
+//! These tests know nothing of the star's fields, timers or deltas, so a correct variation passes.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::{Duration, Instant};
+
+use crate::Star;
+use crate::json;
+use crate::message::Message;
+use crate::wire::{self, Body};
+
+/// A time or a delay, in milliseconds.
+type Ms = u64;
+
+/// How long a message takes without a fault.
+const LATENCY: Ms = 100;
+
+/// How long the values may take after the last fault or write. Maelstrom waits as long.
+const SPREAD_WITHIN: Ms = 10_000;
+
+/// How much longer the nodes may stay awake.
+const SLEEP_WITHIN: Ms = 20_000;
+
+/// No run of a correct star comes near this many turns.
+const MAX_TURNS: usize = 50_000;
+
+/// How many of the last messages a failure prints.
+const SHOWN: usize = 20;
+
+#[test]
+fn every_fate_of_the_first_four_messages_is_survived() {
+    // Each fate lists the delays of the copies that arrive: on time, dropped, late or duplicated.
+    const FATES: [&[Ms]; 4] = [&[LATENCY], &[], &[2500], &[LATENCY, 2500]];
+
+    for case in 0..4_usize.pow(4) {
+        let fates = [1, 4, 16, 64].map(|place| FATES[case / place % 4]);
+        let mut cluster = Cluster::new(3, format!("the first messages' delays were {fates:?}"));
+        cluster.write(0, 1);
+        cluster.write(50, 1);
+        cluster.write(400, 2);
+
+        let mut fates = fates.into_iter();
+        cluster.run(|_, _, _| fates.next().unwrap_or(&[LATENCY]).to_vec());
+    }
+}
+
+#[test]
+fn random_faults_are_survived() {
+    let chosen = std::env::var("SEED").map(|seed| seed.parse().expect("SEED is a number"));
+    for seed in chosen.map_or(0..=99, |seed| seed..=seed) {
+        let random = &mut Random(seed);
+        let count = 2 + random.below(4);
+        let repeat = format!("to repeat only this run, set SEED={seed}");
+        let mut cluster = Cluster::new(count as usize, repeat);
+        for _ in 0..8 {
+            cluster.write(random.below(4000), random.below(count) as usize);
+        }
+
+        // One node is cut off. In every tenth run, that lasts for minutes.
+        let cut_off = random.below(count) as usize;
+        let start = random.below(4000);
+        let length = if seed % 10 == 0 { 120_000 } else { 3000 };
+        let cut = start..start + length + random.below(length);
+
+        cluster.run(|now, src, dest| {
+            if cut.contains(&now) && [src, dest].contains(&cut_off) {
+                Vec::new()
+            } else if now < 6000 {
+                let copies = 0..random.below(3);
+                copies.map(|_| random.below(2000)).collect()
+            } else {
+                vec![LATENCY]
+            }
+        });
+    }
+}
+
+/// Pseudo-random numbers from a seed, by a linear congruential generator with Knuth's constants.
+struct Random(u64);
+
+impl Random {
+    fn below(&mut self, bound: u64) -> u64 {
+        self.0 = self.0.wrapping_mul(6364136223846793005);
+        self.0 = self.0.wrapping_add(1442695040888963407);
+        (self.0 >> 33) % bound
+    }
+}
+
+/// What wakes a node.
+enum Event {
+    Write(String),
+    Message(String),
+    Deadline,
+}
+
+struct Cluster {
+    stars: Vec<Star>,
+    /// The values that each node has accepted or shown, and all that the clients have written.
+    known: Vec<BTreeSet<String>>,
+    written: BTreeSet<String>,
+    /// The events to come at each time, with their nodes.
+    queue: BTreeMap<Ms, VecDeque<(usize, Event)>>,
+    start: Instant,
+    now: Ms,
+    /// When the last fault or write is over.
+    calm_from: Ms,
+    /// For a failure: the last messages, and which run this is.
+    history: VecDeque<String>,
+    name: String,
+}
+
+impl Cluster {
+    fn new(count: usize, name: String) -> Cluster {
+        let mut cluster = Cluster {
+            stars: (0..count).map(|_| Star::default()).collect(),
+            known: vec![BTreeSet::new(); count],
+            written: BTreeSet::new(),
+            queue: BTreeMap::new(),
+            start: Instant::now(),
+            now: 0,
+            calm_from: 0,
+            history: VecDeque::new(),
+            name,
+        };
+        for node in 0..count {
+            let init = wire::init(&format!("n{node}"), count);
+            cluster.schedule(0, node, Event::Message(request(node, &init)));
+        }
+        cluster
+    }
+
+    /// Has a client broadcast a new value to `node` at this `time`.
+    fn write(&mut self, time: Ms, node: usize) {
+        let value = self.written.len().to_string();
+        self.written.insert(value.clone());
+        self.schedule(time, node, Event::Write(value));
+        self.calm_from = self.calm_from.max(time);
+    }
+
+    fn schedule(&mut self, time: Ms, node: usize, event: Event) {
+        self.queue.entry(time).or_default().push_back((node, event));
+    }
+
+    /// Runs until every node sleeps, and checks the promises. Given the time, the sender and the
+    /// receiver of a message, `network` returns a delay for each copy that arrives.
+    fn run(&mut self, mut network: impl FnMut(Ms, usize, usize) -> Vec<Ms>) {
+        let mut spread_at = None;
+        for _ in 0..MAX_TURNS {
+            let Some((node, event)) = self.next_event() else {
+                return self.check_spread(spread_at);
+            };
+            if self.now > self.calm_from + SPREAD_WITHIN + SLEEP_WITHIN {
+                self.check_spread(spread_at);
+                panic!("n{node} is still awake long after the last fault");
+            }
+
+            for line in self.run_turn(node, event).lines() {
+                self.route(node, line, &mut network);
+            }
+            if self.known.iter().all(|values| *values == self.written) {
+                spread_at.get_or_insert(self.now);
+            }
+        }
+        panic!("the nodes are still awake after {MAX_TURNS} turns");
+    }
+
+    fn check_spread(&self, spread_at: Option<Ms>) {
+        for (node, values) in self.known.iter().enumerate() {
+            assert_eq!(*values, self.written, "n{node} lacks a value");
+        }
+
+        let took = spread_at.unwrap().saturating_sub(self.calm_from);
+        assert!(
+            took <= SPREAD_WITHIN,
+            "the last value arrived {took} ms after the last fault"
+        );
+    }
+
+    /// Moves the clock to the next event, if there is any.
+    fn next_event(&mut self) -> Option<(usize, Event)> {
+        let deadlines = self.stars.iter().enumerate().filter_map(|(node, star)| {
+            let wait = star.poll_timeout()? - self.start;
+            Some((wait.as_micros().div_ceil(1000) as Ms, node))
+        });
+        if let Some((time, node)) = deadlines.min()
+            && self.queue.keys().next().is_none_or(|next| time < *next)
+        {
+            self.now = self.now.max(time);
+            return Some((node, Event::Deadline));
+        }
+
+        let mut first = self.queue.first_entry()?;
+        self.now = *first.key();
+        let event = first.get_mut().pop_front();
+        if first.get().is_empty() {
+            first.remove();
+        }
+        event
+    }
+
+    /// Runs one turn of a node, and returns its output. A turn with input includes a read.
+    fn run_turn(&mut self, node: usize, event: Event) -> String {
+        let read = request(node, wire::READ);
+        let input = match event {
+            Event::Write(value) => {
+                let write = request(node, &wire::broadcast(&value));
+                self.known[node].insert(value);
+                vec![write, read]
+            }
+            Event::Message(line) => vec![line, read],
+            Event::Deadline => Vec::new(),
+        };
+
+        let (star, mut out) = (&mut self.stars[node], Vec::new());
+        let now = self.start + Duration::from_millis(self.now);
+        for line in input {
+            // A variation may ignore a message, as long as it keeps the promises.
+            let _ = star.handle_line(now, line.as_bytes(), &mut out);
+        }
+        star.end_turn(now, &mut out);
+        String::from_utf8(out).unwrap()
+    }
+
+    /// Takes a line from the node `src` to the client, or through the network to another node.
+    fn route(&mut self, src: usize, line: &str, network: impl FnOnce(Ms, usize, usize) -> Vec<Ms>) {
+        let json = json::parse(line).expect(line);
+        let message = Message::read(&json).expect(line);
+        let Some(dest) = message.dest.strip_prefix('n') else {
+            return self.check_reply(src, Body::decode(message.body).expect(line));
+        };
+        let dest = dest.parse().expect(line);
+
+        let delays = network(self.now, src, dest);
+        for delay in &delays {
+            self.schedule(self.now + delay, dest, Event::Message(line.into()));
+        }
+        if delays != [LATENCY] {
+            let end = self.now + delays.iter().max().unwrap_or(&0);
+            self.calm_from = self.calm_from.max(end);
+        }
+
+        let entry = format!("{:6} ms {line}\n{:10}delays: {delays:?}", self.now, "");
+        self.history.push_back(entry);
+        if self.history.len() > SHOWN {
+            self.history.pop_front();
+        }
+    }
+
+    fn check_reply(&mut self, node: usize, reply: Body) {
+        assert!(
+            !matches!(reply, Body::Error(_)),
+            "n{node} replies {reply:?}"
+        );
+        let Body::ReadOk(values) = reply else {
+            return;
+        };
+
+        let read = BTreeSet::from_iter(values.iter().cloned());
+        let complain = |problem| format!("n{node} reads {values:?}, which {problem}");
+        assert!(
+            read.len() == values.len(),
+            "{}",
+            complain("has a value twice")
+        );
+        assert!(
+            read.is_superset(&self.known[node]),
+            "{}",
+            complain("loses a value")
+        );
+        assert!(
+            read.is_subset(&self.written),
+            "{}",
+            complain("invents a value")
+        );
+        self.known[node] = read;
+    }
+}
+
+fn request(node: usize, fields: &str) -> String {
+    wire::request(&format!("n{node}"), 1, fields)
+}
+
+/// Explains any failure, even a panic inside the star.
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            println!("the last messages, each with the delays of the copies that arrive:");
+            self.history.iter().for_each(|entry| println!("{entry}"));
+            println!("failed at {} ms; {}", self.now, self.name);
+        }
+    }
+}

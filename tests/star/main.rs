@@ -1,0 +1,29 @@
+//! The star's tests. They need only std and the star.
+//!
+//! | file | what it tests |
+//! |---|---|
+//! | `protocol.rs` | `star.rs`: one node, in timelines of messages. Start here. |
+//! | `cluster.rs` | the star's promises, with several nodes on a faulty network |
+//! | `message.rs` | `star/message.rs`: requests, replies, errors and values |
+//! | `json.rs` | `star/json.rs`: the parser and the writer |
+//! | `stdio.rs` | `star/stdio.rs` and `main`: the real process, over pipes |
+
+#[path = "../../src/star.rs"]
+#[allow(unused)] // No test calls `main`.
+mod star;
+// This lets `crate::message` resolve, as it does in the real program.
+use star::*;
+
+mod grammar;
+mod timeline;
+mod wire;
+
+// In a module of their own, these can have the names of the star's modules.
+#[path = "."]
+mod tests {
+    mod cluster;
+    mod json;
+    mod message;
+    mod protocol;
+    mod stdio;
+}

@@ -1,0 +1,155 @@
+//! Messages as typed values, and their lines of JSON.
+
+use std::fmt::{self, Debug, Display, Formatter};
+
+use crate::json::Json;
+use crate::message::{self, Message};
+
+/// The body of a message that the star sends. Values are the text of their JSON.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Body {
+    InitOk,
+    TopologyOk,
+    BroadcastOk,
+    ReadOk(Vec<String>),
+    /// An error, with Maelstrom's code.
+    Error(usize),
+    Delta(Delta),
+}
+
+impl Body {
+    pub fn decode(body: message::Fields<'_>) -> Result<Body, String> {
+        let has_text = matches!(body.get("text"), Some(Json::String(text)) if !text.is_empty());
+        Ok(match body.text("type")? {
+            "init_ok" => Body::InitOk,
+            "topology_ok" => Body::TopologyOk,
+            "broadcast_ok" => Body::BroadcastOk,
+            "read_ok" => read_ok(body.items("messages")?),
+            "error" if has_text => Body::Error(body.count("code")?),
+            "delta" => {
+                let (offset, ack) = (body.count("offset")?, body.count("ack")?);
+                Body::Delta(delta(body.items("values")?).offset(offset).ack(ack))
+            }
+            other => return Err(format!("an unexpected message of type {other}")),
+        })
+    }
+}
+
+#[derive(Clone, PartialEq)]
+pub struct Delta {
+    offset: usize,
+    values: Vec<String>,
+    ack: usize,
+}
+
+/// A delta with these values, at offset 0 and with ack 0.
+pub fn delta(values: impl IntoIterator<Item = impl Display>) -> Delta {
+    Delta {
+        offset: 0,
+        values: to_strings(values),
+        ack: 0,
+    }
+}
+
+/// A delta without values, at offset 0.
+pub fn only_ack(ack: usize) -> Delta {
+    delta([0; 0]).ack(ack)
+}
+
+pub fn read_ok(values: impl IntoIterator<Item = impl Display>) -> Body {
+    Body::ReadOk(to_strings(values))
+}
+
+fn to_strings(values: impl IntoIterator<Item = impl Display>) -> Vec<String> {
+    values.into_iter().map(|value| value.to_string()).collect()
+}
+
+impl Delta {
+    pub fn offset(self, offset: usize) -> Delta {
+        Delta { offset, ..self }
+    }
+
+    pub fn ack(self, ack: usize) -> Delta {
+        Delta { ack, ..self }
+    }
+
+    pub fn fields(&self) -> String {
+        let (offset, values, ack) = (self.offset, self.values.join(","), self.ack);
+        format!(r#""type":"delta","offset":{offset},"values":[{values}],"ack":{ack}"#)
+    }
+}
+
+/// Writes a delta as `trace` does. Long values are cut short.
+impl Debug for Delta {
+    fn fmt(&self, out: &mut Formatter<'_>) -> fmt::Result {
+        let values = Vec::from_iter(self.values.iter().map(|value| format!("{value:.20}")));
+        let (values, offset, ack) = (values.join(" "), self.offset, self.ack);
+        write!(out, "[{values}] at offset {offset}, ack {ack}")
+    }
+}
+
+/// The fields of a `read` request.
+pub const READ: &str = r#""type":"read""#;
+
+/// The fields of a `broadcast` request.
+pub fn broadcast(value: impl Display) -> String {
+    format!(r#""type":"broadcast","message":{value}"#)
+}
+
+/// The fields of an `init` request, for a cluster of `count` nodes from n0 on.
+pub fn init(id: &str, count: usize) -> String {
+    let ids = Vec::from_iter((0..count).map(|node| format!("n{node}")));
+    format!(r#""type":"init","node_id":"{id}","node_ids":{ids:?}"#)
+}
+
+/// A message whose body has these `fields`, without a line break.
+pub fn line(src: &str, dest: &str, fields: &str) -> String {
+    format!(r#"{{"src":"{src}","dest":"{dest}","body":{{{fields}}}}}"#)
+}
+
+/// A request from the client c1.
+pub fn request(dest: &str, msg_id: usize, fields: &str) -> String {
+    line("c1", dest, &format!(r#""msg_id":{msg_id},{fields}"#))
+}
+
+/// A message that the star has sent.
+#[derive(Debug, PartialEq)]
+pub struct Sent {
+    pub src: String,
+    pub dest: String,
+    pub in_reply_to: Option<usize>,
+    pub body: Body,
+}
+
+impl Sent {
+    /// Reads a line of the star's output.
+    pub fn decode(line: &str) -> Result<Sent, String> {
+        let json = crate::json::parse(line)?;
+        let Message { src, dest, body } = Message::read(&json)?;
+        Ok(Sent {
+            src: src.into(),
+            dest: dest.into(),
+            in_reply_to: body.count("in_reply_to").ok(),
+            body: Body::decode(body)?,
+        })
+    }
+
+    /// The reply from `src` to a [`request`].
+    pub fn reply(src: &str, msg_id: usize, body: Body) -> Sent {
+        Sent {
+            src: src.into(),
+            dest: "c1".into(),
+            in_reply_to: Some(msg_id),
+            body,
+        }
+    }
+
+    pub fn delta(src: &str, dest: &str, delta: Delta) -> Sent {
+        Sent {
+            src: src.into(),
+            dest: dest.into(),
+            in_reply_to: None,
+            body: Body::Delta(delta),
+        }
+    }
+}
