@@ -8,7 +8,7 @@ const TIMER: &str = "link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER
 
 const NO_TIMER: &str = "link.send_at = None;";
 
-pub const STEPPER: &str = "-o star-stepper src/testbed/nodes/lesson/stepper.rs";
+pub const STEPPER: &str = "-o star-stepper src/testbed/nodes/built_in/stepper.rs";
 pub const PROCESS: &str = "-o star src/star.rs";
 
 /// Copies the source, replaces `right` with `wrong` in the star, and compiles a `program`: the

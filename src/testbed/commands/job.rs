@@ -16,7 +16,7 @@ use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use crate::explain::ExplainedRun;
 use crate::nodes::processes::{Processes, build_hint};
 use crate::nodes::program::Program;
-use crate::nodes::{file_limit, lesson, signals};
+use crate::nodes::{built_in, file_limit, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
 use crate::report::maelstrom::{INVALID, announce_results, last_line};
@@ -579,7 +579,7 @@ pub fn check_node(options: &Options) -> Result<Option<PathBuf>, Failure> {
     }
 
     if options.nodes.bin.as_ref().is_some_and(Program::is_star) {
-        lesson::check_stars(options.nodes.count)?;
+        built_in::check_stars(options.nodes.count)?;
     }
     Ok(None)
 }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`processes`] | any program as a node; [`signals`] stops them, [`stalls`] detects CPU starvation |
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
-//! | [`lesson`], [`sans_io`] | the lesson's nodes in virtual time |
+//! | [`built_in`], [`sans_io`] | `flood` and the star in virtual time |
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
 //! | [`cpu`] | the CPU time that processes use |
 //! | [`diagnosis`] | crashes, races and stuck goroutines in a node's stderr |
@@ -15,13 +15,13 @@
 //! | [`procfs`], [`rlimit`] | access to `/proc` and to resource limits |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
+pub mod built_in;
 pub mod cluster;
 pub mod cpu;
 pub mod diagnosis;
 pub mod disk;
 pub mod file_limit;
 pub mod intake;
-pub mod lesson;
 pub mod memory_limit;
 mod node_log;
 pub mod processes;

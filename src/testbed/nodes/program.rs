@@ -7,7 +7,7 @@ use std::fs;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
-use super::lesson::read_star_source;
+use super::built_in::read_star_source;
 use crate::support::args::caller;
 
 const FLOOD_SOURCE: &str = include_str!("../../flood.rs");

@@ -27,7 +27,7 @@ pub mod spread;
 use std::path::Path;
 
 use crate::nodes::Host;
-use crate::nodes::lesson;
+use crate::nodes::built_in;
 use crate::nodes::program::Kind;
 use crate::nodes::simulation::Simulation;
 use crate::recording::writer::{MAX_FILE, Recording};
@@ -72,7 +72,7 @@ pub fn run_live(
     engine.run().map(drop)
 }
 
-/// Runs hubcast's or the lesson's nodes on a virtual clock. Their logs go to `dir`, if given.
+/// Runs hubcast's nodes, floods or stars on a virtual clock. Their logs go to `dir`, if given.
 ///
 /// # Errors
 ///
@@ -85,16 +85,16 @@ pub fn run_virtual(
     progress: ProgressLine,
 ) -> Result<(RunResult, Recording), Failure> {
     let count = options.nodes.count;
-    let lesson_nodes = match options.nodes.bin.as_ref().map(|program| program.kind) {
-        Some(Kind::Flood) => Some(lesson::start_floods(count)),
-        Some(Kind::Star) => Some(lesson::start_stars(
+    let small_nodes = match options.nodes.bin.as_ref().map(|program| program.kind) {
+        Some(Kind::Flood) => Some(built_in::start_floods(count)),
+        Some(Kind::Star) => Some(built_in::start_stars(
             options.node_ids(),
             options.program_args(),
             dir,
         )?),
         _ => None,
     };
-    if let Some(mut nodes) = lesson_nodes {
+    if let Some(mut nodes) = small_nodes {
         return run(options, &mut nodes, recording, progress);
     }
 

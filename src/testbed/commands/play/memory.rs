@@ -11,7 +11,7 @@ use crate::run::{ProgressLine, run_virtual};
 use crate::story::Story;
 use crate::support::failure::Failure;
 
-/// Runs a story against hubcast or one of the lesson's nodes. Returns the recording and, for
+/// Runs a story against hubcast, `flood` or a star. Returns the recording and, for
 /// hubcast and the star, the transcript's sentences.
 ///
 /// # Errors

@@ -1,4 +1,4 @@
-//! The lesson's own nodes on a virtual clock: [`Flood`] inside the testbed, and each star in a
+//! The two small nodes on a virtual clock: [`Flood`] inside the testbed, and each star in a
 //! [`Stepper`].
 
 #[path = "../../../flood.rs"]

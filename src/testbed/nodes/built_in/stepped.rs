@@ -23,7 +23,7 @@ const MAX_TURNS: usize = 5000;
 const MAX_STUCK_LOG: usize = 1000;
 
 /// What the stepper's way of including the star adds to the paths in panics and `dbg!`.
-const DETOUR: &str = "testbed/nodes/lesson/../../../";
+const DETOUR: &str = "testbed/nodes/built_in/../../../";
 
 /// One star, in a stepper of its own.
 pub struct SteppedStar {

@@ -52,7 +52,7 @@ fn locate() -> io::Result<PathBuf> {
             .arg(&dir);
         rustc.arg(concat!(
             env!("CARGO_MANIFEST_DIR"),
-            "/src/testbed/nodes/lesson/stepper.rs"
+            "/src/testbed/nodes/built_in/stepper.rs"
         ));
         assert!(rustc.status().unwrap().success());
 
