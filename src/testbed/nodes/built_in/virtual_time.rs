@@ -111,10 +111,12 @@ impl Session {
         Ok(())
     }
 
-    /// Moves as much input as fits into the star's stdin.
+    /// Refills the star's empty stdin with a piece that fits into a socket on every system.
     fn fill_stdin(&mut self) {
-        if !self.unfed.is_empty()
-            && let Ok(count) = self.feed.write(self.unfed.make_contiguous())
+        let length = self.unfed.len().min(4096);
+        if length > 0
+            && !is_stdin_readable()
+            && let Ok(count) = self.feed.write(&self.unfed.make_contiguous()[..length])
         {
             self.unfed.drain(..count);
         }
@@ -151,6 +153,16 @@ fn is_stdin_readable() -> bool {
 extern "C" fn clock_gettime(_clock: c_int, time: &mut [c_long; 2]) -> c_int {
     let now = Duration::from_micros(NOW.load(Ordering::Relaxed));
     *time = [now.as_secs() as c_long, now.subsec_nanos() as c_long];
+    0
+}
+
+/// On 32-bit glibc, std calls this one.
+#[cfg(all(target_env = "gnu", target_pointer_width = "32"))]
+#[unsafe(no_mangle)]
+extern "C" fn __clock_gettime64(_clock: c_int, time: *mut [i64; 2]) -> c_int {
+    let now = Duration::from_micros(NOW.load(Ordering::Relaxed));
+    // SAFETY: the caller passes a `struct __timespec64`.
+    unsafe { time.write_unaligned([now.as_secs() as i64, now.subsec_nanos().into()]) };
     0
 }
 
