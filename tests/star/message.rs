@@ -13,6 +13,13 @@ fn a_reply_is_one_line_that_echoes_any_msg_id() {
 }
 
 #[test]
+fn an_ok_has_no_further_fields() {
+    let reply = Node::leaf().handle(wire::request("n1", 1, &broadcast(7)));
+    let expected = wire::line("n1", "c1", r#""type":"broadcast_ok","in_reply_to":1"#);
+    assert_eq!(reply, Ok(expected + "\n"));
+}
+
+#[test]
 fn a_reply_comes_from_the_name_that_init_gave_the_node() {
     let reply = Node::leaf().handle(wire::request("other", 1, wire::READ));
     assert_eq!(wire::Sent::decode(&reply.unwrap()).unwrap().src, "n1");
