@@ -17,15 +17,18 @@ use text::Text;
 fn expected_calls(profile: &str, line: &str) -> Vec<String> {
     let options = format!("--quiet --target-dir target --profile {profile}");
     let lines = "-Cdebuginfo=line-tables-only -Cstrip=none -Cforce-unwind-tables";
+    let plain = "--remap-path-prefix=src/testbed/nodes/built_in/../../..=src";
     let mut calls = vec![
         format!("build {options} --bin hubcast --bin flood --bin testbed"),
-        format!("rustc {options} --bin star-stepper -- {lines}"),
+        format!("rustc {options} --bin star-stepper -- {lines} {plain}"),
         format!("rustc {options} --bin star -- {lines} -Copt-level=2"),
         format!("run {options} --bin testbed -- {line}"),
     ];
 
-    // Only real processes need the optimised star.
-    if line.contains("--virtual") || line == "play --bin flood" {
+    // The testbed compiles a source itself, and only real processes need the optimised star.
+    if line.ends_with(".rs") {
+        calls.drain(1..3);
+    } else if line.contains("--virtual") || line == "play --bin flood" {
         calls.remove(2);
     }
     calls
@@ -221,6 +224,8 @@ fn one_unoptimised_build_serves_the_first_steps() {
             "efficient --rate=100 --node-count 25 --seed 1000",
             "efficient -- --rate 1000",
             "trace",
+            "trace --bin src/star.rs",
+            "test -w echo --bin node.rs",
             "play --bin flood",
         ],
     );

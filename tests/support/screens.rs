@@ -25,9 +25,14 @@ const LABELS: [&str; 4] = ["trace:", "rerun:", "watch:", "next:"];
 /// How a path begins.
 const PATH_PREFIXES: [&str; 6] = ["/", "./", "../", "store/", "target/", "src/"];
 
-/// What marks a line whose paths need not exist: it says that they are missing, has the command that
-/// creates them, or is from the log of hubcast's node.
-const EXEMPT_LINES: [&str; 4] = ["(os error ", "there are no runs in ", "`rustc ", " event="];
+/// What marks a line whose paths need not exist: it says that they are missing, gives an example of a
+/// source, or is from the log of hubcast's node.
+const EXEMPT_LINES: [&str; 4] = [
+    "(os error ",
+    "there are no runs in ",
+    " --bin src/",
+    " event=",
+];
 
 /// The most words that a path with spaces may have.
 const MAX_PATH_WORDS: usize = 8;

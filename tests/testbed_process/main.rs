@@ -22,6 +22,7 @@ mod previous_run;
 mod quoted_text;
 mod recording;
 mod reports;
+mod sources;
 mod star_challenges;
 mod star_in_python;
 mod stepper;

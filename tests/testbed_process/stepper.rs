@@ -55,10 +55,6 @@ fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
         ((timeout, "from_nanos(1)"), due),
         (("star.end_turn(now, &mut out);", ""), due),
         (("read(wait)", "read(Some(Duration::ZERO))"), "never sleeps"),
-        (
-            (rest, "std::thread::sleep(BATCH_TIME);"),
-            "a wait outside `poll`",
-        ),
         (("end += 1;", "bytes = 0;"), "looks like an endless loop"),
         ((rest, "std::process::exit(3);"), "exit status: 3"),
     ] {
@@ -170,6 +166,14 @@ fn five_hundred_stars_run_under_a_macs_soft_limit() {
 
     let stderr = run_command(1, testbed_with_ulimit(&dir, "-n 256", args)).stderr;
     stderr.assert_contains("a run of 500 nodes needs 2516 open files");
+}
+
+#[test]
+fn a_stepper_that_dies_shows_its_status_and_its_log() {
+    let dir = empty_dir("dying-stepper");
+    write_script(&dir.join("star-stepper"), "echo 'no symbol' >&2; exit 7");
+    let stderr = run_command(2, testbed_beside(&dir, "trace --bin star")).stderr;
+    stderr.assert_contains_all(&["exit status: 7", "no symbol"]);
 }
 
 #[test]

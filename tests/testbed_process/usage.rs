@@ -45,7 +45,7 @@ fn suggests_a_fix_when_a_program_fails_to_start() {
     write_program(&programs.join("no-interpreter"), "#!/nowhere/python3\n");
     write_program(&programs.join("no-first-line"), "import sys\n");
     for name in ["main.go", "main.rs", "Main.java"] {
-        fs::write(programs.join(name), "source code\n").unwrap();
+        fs::write(programs.join(name), "[dependencies]\n").unwrap();
     }
     fs::write(programs.join("script.rs"), "#!/usr/bin/env rust-script\n").unwrap();
     write_program(&programs.join("executable.go"), "package main\n");
@@ -59,12 +59,12 @@ fn suggests_a_fix_when_a_program_fails_to_start() {
     error(2, "plain").assert_contains("it is not executable; run chmod +x on it");
     error(2, "main.go").assert_contains(go_build);
     error(1, "executable.go").assert_contains(go_build);
-    error(2, "main.rs").assert_contains("compile it with `rustc --edition 2024 -O ");
+    error(2, "main.rs").assert_contains("cannot compile ");
     fs::create_dir_all(programs.join("src")).unwrap();
     for name in ["Cargo.toml", "src/main.rs"] {
-        fs::write(programs.join(name), "source code\n").unwrap();
+        fs::write(programs.join(name), "[dependencies]\n").unwrap();
     }
-    error(2, "src/main.rs").assert_contains("compile it with `cargo build --release`");
+    error(2, "src/main.rs").assert_contains("`cargo build --release`");
     error(2, "Main.java").assert_contains("`javac` and pass a script that starts it");
     error(2, "script.rs").assert_contains("run chmod +x on it");
     error(1, "no-interpreter").assert_contains("; the interpreter in its #! line does not exist");

@@ -14,7 +14,6 @@ use crate::commands::play::Play;
 use crate::commands::serve::Serve;
 use crate::commands::torture::Torture;
 use crate::commands::trace::Trace;
-use crate::nodes::program::Program;
 use crate::run::options::{self, Job, Options};
 use crate::support::args::{self, Arg, Spec, caller, lookalikes};
 use help::{command_names, help};
@@ -54,18 +53,6 @@ pub enum Command {
 }
 
 impl Command {
-    /// The value of `--bin`.
-    pub fn program(&self) -> Option<&Program> {
-        match self {
-            Command::Run(options) => options.nodes.bin.as_ref(),
-            Command::Challenges(options) => options.bin.as_ref(),
-            Command::Torture(options) => options.bin.as_ref(),
-            Command::Trace(options) => options.bin.as_ref(),
-            Command::Play(options) => options.bin.as_ref(),
-            _ => None,
-        }
-    }
-
     /// Gives the arguments after `--` to the `--bin` program. `name` is the command's, for errors.
     fn set_node_args(&mut self, name: &str, args: &[String]) -> Result<(), UsageError> {
         let program = match self {

@@ -4,11 +4,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::series::{efficient, measure, metrics};
-use super::{job, open_run_dir, own_program, print};
+use super::{job, open_run_dir, print};
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::result::{Outcome, RunResult};
 use crate::run::{ProgressLine, run};
+use crate::support::args::caller;
 use crate::support::failure::Failure;
 
 /// How long the nodes get between the load and the final reads. It exceeds every latency target in
@@ -52,7 +53,7 @@ pub fn main() -> Result<bool, Failure> {
 /// processes, and in virtual time. The runs write to `dir`. Prints a table with a row for each run,
 /// and returns whether all runs are valid and each pair agrees.
 fn compare(dir: &Path) -> Result<bool, Failure> {
-    let program = own_program()?;
+    let program = caller::own_program("hubcast")?;
 
     let mut table = format!(
         "{:<10}{:>9}{:>24}{:>10}{:>10}\n",

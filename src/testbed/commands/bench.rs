@@ -270,7 +270,7 @@ fn worst_case_lines(size: usize) -> [(&'static str, Vec<u8>); 6] {
 ///
 /// [`Failure`] if a node cannot be started or does not reply.
 pub fn main() -> Result<String, Failure> {
-    let program = &super::own_program()?;
+    let program = &caller::own_program("hubcast")?;
     let parts = [
         measure_requests(program)?,
         measure_deltas(program)?,

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use super::child::{Assignment, Child, Summary, merge_screens, notes_width};
-use super::{check_for_signal, job, note_other_source, open_run_dir, own_program, print};
+use super::{check_for_signal, job, open_run_dir, print};
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
 use crate::report::summary::{Layout, settings};
@@ -31,13 +31,12 @@ pub fn applies_to(options: &Options) -> bool {
 /// [`Failure`] if a node's program is missing, or hubcast's run ends without a report.
 pub fn main(options: &Options) -> Result<bool, Failure> {
     if let Some(assignment) = Assignment::of_this_process() {
-        assignment.execute(options_for_star(options));
+        assignment.execute(Ok(options_for_star(options)));
         return Ok(true);
     }
 
     job::check_node(options)?;
-    job::check_node(&options_for_star(options)?)?;
-    note_other_source(&Program::built_in_star());
+    job::check_node(&options_for_star(options))?;
 
     let layout = Layout::for_stdout(options);
     print(&settings::headline_for_both_nodes(options, layout));
@@ -77,7 +76,7 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
 }
 
 /// The same run with the star in place of hubcast.
-fn options_for_star(options: &Options) -> Result<Options, Failure> {
+fn options_for_star(options: &Options) -> Options {
     let mut options = options.clone();
     options.rules.strict = true;
     options.rules.quirks = Some(false);
@@ -85,12 +84,8 @@ fn options_for_star(options: &Options) -> Result<Options, Failure> {
     options.output.has_settings = true;
 
     // A file called `star` in the current directory must not take its place.
-    options.nodes.bin = Some(if options.virtual_time {
-        Program::built_in_star()
-    } else {
-        Program::star_at(own_program()?.with_file_name("star"))
-    });
-    Ok(options)
+    options.nodes.bin = Some(Program::built_in_star());
+    options
 }
 
 /// One node's run, as the report shows it.
@@ -220,7 +215,7 @@ mod tests {
 
     #[test]
     fn the_stars_report_has_a_command_that_reproduces_its_run() {
-        let star = options_for_star(&run_options("partition --virtual --seed 7")).unwrap();
+        let star = options_for_star(&run_options("partition --virtual --seed 7"));
         let command = star.command_line();
         let again = run_options(command.strip_prefix("./run.sh ").unwrap());
         assert_eq!(format!("{again:?}"), format!("{star:?}"));
@@ -237,7 +232,7 @@ mod tests {
                 ..RunResult::new(options, Counts::default(), Verdict::default())
             })
         };
-        let star = of_star.map(|median| run(&options_for_star(&options).unwrap(), median));
+        let star = of_star.map(|median| run(&options_for_star(&options), median));
         let star = Summary::new(&star.ok_or(Failure::of(0, "n0 died")), notes_width("star"));
         let star = Summary::decode(&star.encode()).unwrap();
 

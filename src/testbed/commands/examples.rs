@@ -1,10 +1,11 @@
-//! Writes the lesson's programs and stories to a directory, for readers who have no clone.
+//! Writes the lesson's programs and stories, and the star's project, for readers who have no clone.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
+use crate::nodes::built_in;
 use crate::support::failure::{Failure, with_path};
 use crate::support::words::plural;
 
@@ -44,34 +45,62 @@ const FILES: &[(&str, &str)] = files! {
     ]
 };
 
+/// What makes the star's files a project of their own.
+const AROUND_THE_STAR: [(&str, &str); 3] = [
+    ("Cargo.toml", include_str!("star-project/manifest.toml")),
+    ("README.md", include_str!("star-project/readme.txt")),
+    (".gitignore", "/target\n/store\n"),
+];
+
 /// Writes any files missing from `dir` and returns a summary. Scripts are made executable.
 ///
 /// # Errors
 ///
-/// [`Failure`] if the directory or a file cannot be created.
+/// [`Failure`] if the star's files are not installed, or a directory or a file cannot be created.
 pub fn main(dir: &Path) -> Result<String, Failure> {
-    let cannot_write =
-        |path: &Path, error| Failure::cannot("write the examples")(with_path(path)(error));
-    std::fs::create_dir_all(dir).map_err(|error| cannot_write(dir, error))?;
-    let mut kept = 0;
-    for (name, text) in FILES {
-        let mode = if text.starts_with("#!") { 0o777 } else { 0o666 };
-        let file = OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(mode)
-            .open(dir.join(name));
-        match file.and_then(|mut file| file.write_all(text.as_bytes())) {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => kept += 1,
-            result => result.map_err(|error| cannot_write(&dir.join(name), error))?,
+    let sources = built_in::read_star_project()?;
+    let sources = sources.iter().map(|(path, text)| (&**path, &**text));
+    let project = sources.chain(AROUND_THE_STAR);
+    let project = project.map(|(path, text)| (dir.join("star").join(path), text));
+    let lesson = FILES.iter().map(|(name, text)| (dir.join(name), *text));
+
+    let (mut written, mut kept) = (0, 0);
+    for (path, text) in lesson.chain(project) {
+        if write_new(&path, text).map_err(Failure::cannot("write the examples"))? {
+            written += 1;
+        } else {
+            kept += 1;
         }
     }
-    let written = plural(FILES.len() - kept, "file");
+
+    let written = plural(written, "file");
     let kept = match kept {
         0 => String::new(),
         _ => format!("; kept {kept} already there"),
     };
-    Ok(format!("Wrote {written} to {}{kept}\n", dir.display()))
+    let (dir, readme) = (dir.display(), dir.join("star/README.md"));
+    let readme = readme.display();
+    Ok(format!(
+        "Wrote {written} to {dir}{kept}\nFor the star, see {readme}\n"
+    ))
+}
+
+/// Writes a file unless it exists, and says whether it did.
+fn write_new(path: &Path, text: &str) -> io::Result<bool> {
+    if let Some(dir) = path.parent() {
+        std::fs::create_dir_all(dir).map_err(with_path(dir))?;
+    }
+
+    let mode = if text.starts_with("#!") { 0o777 } else { 0o666 };
+    let file = OpenOptions::new()
+        .write(true)
+        .create_new(true)
+        .mode(mode)
+        .open(path);
+    match file.and_then(|mut file| file.write_all(text.as_bytes())) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
+        result => result.map(|()| true).map_err(with_path(path)),
+    }
 }
 
 #[cfg(test)]
@@ -87,10 +116,15 @@ mod tests {
     fn writes_every_example_and_keeps_the_readers_edits() {
         in_scratch_dir(|dir| {
             main(dir).unwrap();
-            let lesson = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/lesson");
-            for part in ["programs", "stories"] {
-                for path in crate::test_files::list_visible(lesson.join(part)) {
-                    let copy = fs::read(dir.join(path.file_name().unwrap()));
+            let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+            for (from, to) in [
+                ("src/lesson/programs", ""),
+                ("src/lesson/stories", ""),
+                ("src/star", "star/src/star"),
+                ("tests/star", "star/tests/star"),
+            ] {
+                for path in crate::test_files::list_visible(root.join(from)) {
+                    let copy = fs::read(dir.join(to).join(path.file_name().unwrap()));
                     assert_eq!(
                         copy.ok(),
                         fs::read(&path).ok(),

@@ -6,16 +6,15 @@
 
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Write};
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::story_ending::Ending;
 use super::{check_for_signal, print, print_error, programs_on_path};
-use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
+use super::{comparison, is_interactive, maelstrom, note_installed, open_run_dir};
 use crate::explain::ExplainedRun;
 use crate::nodes::processes::{Processes, build_hint};
-use crate::nodes::program::Program;
+use crate::nodes::program::{Program, is_executable};
 use crate::nodes::{built_in, file_limit, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
@@ -31,9 +30,6 @@ use crate::run::{ProgressLine, run, run_virtual};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
 use crate::support::terminal::strip_controls;
-
-/// The permission bits that let a file's owner, its group or others execute it.
-const EXECUTE_BITS: u32 = 0o111;
 
 /// A random seed is below this number, so that it is easy to type.
 const RANDOM_SEEDS: u64 = 1_000_000;
@@ -88,11 +84,11 @@ fn print_argument_notes(options: &Options) {
 /// status 0. If the run may have failed only because this build is unoptimised, the whole command
 /// starts again on an optimised build.
 fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
-    let layout = Layout::for_stdout(options);
-    print(&settings::headline(options, layout));
-
     // Reject a bad path to the node program before creating a directory.
     let program = check_node(options)?;
+
+    let layout = Layout::for_stdout(options);
+    print(&settings::headline(options, layout));
     print_previous_run(options, program.as_deref());
 
     // The checkers assume that nodes start empty, so journals from an earlier run can cause a
@@ -568,62 +564,57 @@ fn path_hint(name: &Path) -> Option<String> {
     }
 }
 
-/// Like [`find_node`], but `None` for simulated nodes.
+/// The executable for a run; `None` for simulated nodes. A source is compiled here.
 ///
 /// # Errors
 ///
-/// As for [`find_node`], or if the nodes are stars that cannot be simulated.
+/// [`Failure`] if there is no such program, the run could not start enough copies of it, or the
+/// nodes are stars that cannot be simulated.
 pub fn check_node(options: &Options) -> Result<Option<PathBuf>, Failure> {
-    if !options.virtual_time || options.maelstrom {
-        return find_node(options).map(Some);
-    }
+    let bin = options.nodes.bin.as_ref();
+    let executable = if options.maelstrom {
+        Some(find_program(bin)?)
+    } else if !options.virtual_time {
+        file_limit::check_room_for(options.nodes.count)?;
+        Some(find_program(bin)?)
+    } else {
+        if let Some(star) = bin.filter(|bin| bin.is_star()) {
+            built_in::check_stars(&star.stepper()?, options.nodes.count)?;
+        }
+        None
+    };
 
-    if options.nodes.bin.as_ref().is_some_and(Program::is_star) {
-        built_in::check_stars(options.nodes.count)?;
-    }
-    Ok(None)
+    bin.inspect(|bin| note_installed(bin));
+    Ok(executable)
 }
 
-/// The executable for a run. `flood` and `star` fall back to the binaries next to hubcast.
+/// The executable of `--bin`, or the `hubcast` next to the testbed.
 ///
 /// # Errors
 ///
-/// [`Failure`] if there is no such program, or the run could not start enough copies of it.
-pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
-    // Maelstrom is another process, and opens its own files.
-    if !options.maelstrom {
-        file_limit::check_room_for(options.nodes.count)?;
-    }
-
-    let bin = options.nodes.bin.as_ref();
-    match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
-        Some(bin) => {
-            let name = bin.file_name().unwrap_or_default();
-            find_program(Some(&own_program()?.with_file_name(name)))
-        }
-        None => find_program(options.nodes.bin.as_deref()),
-    }
+/// As for [`Program::executable`] and [`check_executable`].
+pub fn find_program(bin: Option<&Program>) -> Result<PathBuf, Failure> {
+    let path = bin.map_or_else(|| caller::own_program("hubcast"), Program::executable)?;
+    check_executable(&path)
 }
 
-/// The node program: `--bin`, or the `hubcast` next to the testbed. Symlinks are not resolved,
-/// because a program may check the name it was invoked under.
+/// The absolute path of a program. Symlinks are not resolved, because a program may check the name
+/// it was invoked under.
 ///
 /// # Errors
 ///
 /// [`Failure`] if the path does not exist, is a directory, or is not executable.
-pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
-    let path = bin.map_or_else(own_program, |path| Ok(path.to_owned()))?;
-    let location = describe_path(&path);
+pub fn check_executable(path: &Path) -> Result<PathBuf, Failure> {
+    let location = describe_path(path);
     let no_program = |why: &str| Failure::usage(format!("no node program at {location}: {why}"));
 
-    let metadata = std::fs::metadata(&path).map_err(|error| {
-        no_program(&(error.to_string() + &path_hint(&path).unwrap_or_default()))
-    })?;
+    let metadata = std::fs::metadata(path)
+        .map_err(|error| no_program(&(error.to_string() + &path_hint(path).unwrap_or_default())))?;
     if metadata.is_dir() {
         return Err(no_program("it is a directory"));
     }
-    if metadata.permissions().mode() & EXECUTE_BITS == 0 {
-        let hint = build_hint(&path);
+    if !is_executable(&metadata) {
+        let hint = build_hint(path);
         let chmod = "it is not executable; run chmod +x on it";
         return Err(no_program(hint.as_deref().unwrap_or(chmod)));
     }
@@ -643,7 +634,7 @@ mod tests {
             std::fs::create_dir_all(dir).unwrap();
             let link = dir.join("3a");
             std::os::unix::fs::symlink("/bin/sh", &link).unwrap();
-            assert_eq!(find_program(Some(&link)).unwrap(), link);
+            assert_eq!(check_executable(&link).unwrap(), link);
         });
     }
 }

@@ -34,6 +34,7 @@ pub mod torture;
 pub mod trace;
 
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 
 use crate::nodes::program::Program;
 use crate::nodes::signals;
@@ -46,21 +47,13 @@ use crate::support::terminal::{clear_progress, is_interactive};
 use crate::support::words::join;
 pub use stderr::print_error;
 
-/// The path of `hubcast`, which is next to the testbed.
-pub fn own_program() -> Result<PathBuf, Failure> {
-    let own = std::env::current_exe()
-        .and_then(|path| path.canonicalize())
-        .map_err(Failure::cannot("find the testbed's own binary"))?;
-    Ok(own.with_file_name("hubcast"))
-}
-
-/// Says so if a built-in node differs from its source in the current directory. `run.sh` compiles
-/// the sources that it finds, but an installed `hubcast` cannot.
-pub fn note_other_source(program: &Program) {
-    if caller::is_hubcast()
-        && let Some(note) = program.describe_other_source()
-    {
-        print_error(&note);
+/// Says once that this command runs the installed `program`, which has none of the user's edits.
+fn note_installed(program: &Program) {
+    static NOTE: Once = Once::new();
+    if program.is_installed() && !caller::is_run_sh() {
+        let name = program.file_name().unwrap_or_default().display();
+        let note = format!("this runs the installed {name}; for yours, pass --bin src/{name}.rs");
+        NOTE.call_once(|| print_error(&note));
     }
 }
 

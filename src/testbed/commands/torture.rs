@@ -79,7 +79,7 @@ impl Torture {
             self.random_option = Some(arg.name.into());
         }
         match arg.name {
-            "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
+            "--bin" => self.bin = Some(Program::identify(arg.text()?)?),
             "--runs" => self.runs = arg.integer(1, 1_000_000_000)?,
             "--seed" => self.seed = arg.integer(0, u64::MAX)?,
             "-w" => self.workload = Some(arg.one_of(Name::ALL)?),

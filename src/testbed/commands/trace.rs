@@ -46,7 +46,7 @@ impl Trace {
 
     pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
         match arg.name {
-            "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
+            "--bin" => self.bin = Some(Program::identify(arg.text()?)?),
             "-w" => self.workload = Some(arg.one_of(WORKLOADS.map(|it| (it.name(), it)))?),
             _ => arg.unhandled(),
         }

@@ -9,7 +9,7 @@
 //! | [`cpu`] | the CPU time that processes use |
 //! | [`diagnosis`] | crashes, races and stuck goroutines in a node's stderr |
 //! | [`node_log`] | a node's stderr on disk, with the time of each line |
-//! | [`program`] | whether `--bin` names one of this project's nodes |
+//! | [`program`] | whether `--bin` names one of this project's nodes; [`compiler`] builds a source |
 //! | [`intake`] | how far a process has read its stdin |
 //! | [`file_limit`], [`memory_limit`] | what `ulimit -n` and `ulimit -v` mean for a run |
 //! | [`procfs`], [`rlimit`] | access to `/proc` and to resource limits |
@@ -17,6 +17,7 @@
 
 pub mod built_in;
 pub mod cluster;
+pub mod compiler;
 pub mod cpu;
 pub mod diagnosis;
 pub mod disk;

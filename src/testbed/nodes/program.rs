@@ -1,31 +1,32 @@
 //! Identifies the `--bin` program: one of this project's nodes, or the user's own.
 //!
-//! The testbed can run its built-in copy of `flood` or `star` instead of the file. The name alone
-//! is not enough to go on, because users call their programs `flood` and `star` too.
+//! `flood` and a star can run in virtual time. The name alone is not enough to go on, because users
+//! call their programs `flood` and `star` too. And an executable cannot be simulated, so it stands
+//! for a built-in node only if it is the very file that is installed.
 
 use std::fs;
 use std::ops::Deref;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use super::built_in::read_star_source;
-use crate::support::args::caller;
+use hubcast::config::UsageError;
 
-const FLOOD_SOURCE: &str = include_str!("../../flood.rs");
-const STAR_FILES: [&str; 4] = [
-    "star.rs",
-    "star/json.rs",
-    "star/message.rs",
-    "star/stdio.rs",
-];
+use super::built_in;
+use super::compiler::{Product, compile};
+use crate::support::args::caller;
+use crate::support::failure::Failure;
+
+/// The permission bits that let a file's owner, its group or others execute it.
+const EXECUTE_BITS: u32 = 0o111;
 
 /// Which node implementation a program is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// A build of hubcast. It runs as a process, and understands hubcast's options.
     Hubcast,
-    /// The lesson's `flood`, which can also run in virtual time.
+    /// Our `flood`, which can also run in virtual time.
     Flood,
-    /// The lesson's `star`, which can also run in virtual time.
+    /// Our star, or the source of any star. It can also run in virtual time.
     Star,
     /// Anything else. It only ever runs as a process.
     External,
@@ -36,12 +37,30 @@ pub enum Kind {
 pub struct Program {
     path: PathBuf,
     pub kind: Kind,
+    /// Whether the path is that of a Rust source, which the testbed compiles.
+    pub is_source: bool,
     /// The arguments after `--`, for a command that derives its runs' options itself. A command
     /// that is a single run has them in its options instead.
     pub args: Vec<String>,
 }
 
 impl Program {
+    /// Like [`Program::resolve`], but also compiles a source to find out whether it is a star.
+    ///
+    /// # Errors
+    ///
+    /// [`UsageError`] if it cannot be compiled.
+    pub fn identify(typed: &str) -> Result<Program, UsageError> {
+        let mut program = Program::resolve(typed);
+        if program.is_source {
+            let object = compile(&program, Product::Object).map_err(|it| UsageError(it.text))?;
+            if contains(&object, &hubcast::SIGNATURE) {
+                program.kind = Kind::Star;
+            }
+        }
+        Ok(program)
+    }
+
     /// Resolves a path as the user typed it. A missing file is not an error until it is started.
     pub fn resolve(typed: impl AsRef<Path>) -> Program {
         let typed = typed.as_ref();
@@ -53,59 +72,84 @@ impl Program {
         } else {
             caller::find_path(typed)
         };
-        let is_ours = |kind| match path.symlink_metadata() {
-            Ok(_) => is_our_binary(&path, kind),
-            Err(_) => !in_other_project && is_our_name(&path, kind),
-        };
+
+        let is_ours = || (!in_other_project && is_our_name(typed, &path)) || is_installed(&path);
         let kind = match path.file_name().and_then(|name| name.to_str()) {
-            Some("flood") if is_ours(Kind::Flood) => Kind::Flood,
-            Some("star") if is_ours(Kind::Star) => Kind::Star,
+            Some("flood") if is_ours() => Kind::Flood,
+            Some("star") if is_ours() => Kind::Star,
             Some("hubcast") if !path.exists() || contains(&path, b"--within-ms") => Kind::Hubcast,
             _ => Kind::External,
         };
-        let args = Vec::new();
-        Program { path, kind, args }
+
+        Program {
+            is_source: is_source(&path),
+            path,
+            kind,
+            args: Vec::new(),
+        }
     }
 
-    /// The lesson's `star`, regardless of what is in the current directory.
+    /// Our star, regardless of what is in the current directory.
     pub fn built_in_star() -> Program {
-        Program::star_at("star".into())
+        Program {
+            path: "star".into(),
+            kind: Kind::Star,
+            is_source: false,
+            args: Vec::new(),
+        }
     }
 
-    /// The build of the lesson's `star` at this path.
-    pub fn star_at(path: PathBuf) -> Program {
-        let (kind, args) = (Kind::Star, Vec::new());
-        Program { path, kind, args }
-    }
-
-    /// Whether this is the lesson's `star`.
+    /// Whether this is a star.
     pub fn is_star(&self) -> bool {
         self.kind == Kind::Star
     }
 
-    /// Whether the testbed has a copy of this node that runs in virtual time.
+    /// Whether this is `flood` or a star, which can run in virtual time.
     pub fn is_built_in(&self) -> bool {
         matches!(self.kind, Kind::Flood | Kind::Star)
     }
 
-    /// Whether this is one of this project's nodes, even if the user has edited or moved it.
-    pub fn is_ours(&self) -> bool {
-        self.is_built_in() || contains(self, &hubcast::SIGNATURE)
+    /// Whether this is the `flood` or the star that is next to the testbed.
+    pub fn is_installed(&self) -> bool {
+        self.is_built_in() && !self.is_source
     }
 
-    /// A note for the user if this is a built-in node, and the current directory has a different
-    /// source file of that name. Their edits have no effect on the built-in one.
-    pub fn describe_other_source(&self) -> Option<String> {
-        let name = self.file_name()?.display();
-        let (dir, file) = ["src/", ""]
-            .into_iter()
-            .find_map(|dir| Some((dir, find_edited_file(self.kind, Path::new(dir))?)))?;
+    /// Whether this is one of this project's nodes, even if the user has edited or moved it.
+    pub fn is_ours(&self) -> bool {
+        self.is_built_in() || (!self.is_source && contains(self, &hubcast::SIGNATURE))
+    }
 
-        Some(format!(
-            "this runs hubcast's own copy of {name}, which differs from your {dir}{file}. For \
-             yours, run `rustc --edition 2024 -O {dir}{name}.rs --out-dir target` and pass --bin \
-             target/{name}"
-        ))
+    /// Whether this is a directory of programs.
+    pub fn is_dir(&self) -> bool {
+        !self.is_built_in() && self.path.is_dir()
+    }
+
+    /// The file to run in real time, which need not exist.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if a source cannot be compiled, or the testbed cannot find itself.
+    pub fn executable(&self) -> Result<PathBuf, Failure> {
+        if self.is_source {
+            compile(self, Product::Executable)
+        } else if self.is_built_in() {
+            caller::own_program(self.file_name().unwrap_or_default())
+        } else {
+            Ok(self.path.clone())
+        }
+    }
+
+    /// The stepper that runs this star in virtual time.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Program::executable`].
+    pub fn stepper(&self) -> Result<PathBuf, Failure> {
+        if self.is_source {
+            compile(self, Product::Stepper)
+        } else {
+            built_in::installed_stepper()
+        }
     }
 }
 
@@ -117,44 +161,40 @@ impl Deref for Program {
     }
 }
 
-/// Whether a nonexistent path is one of the documented names for a lesson node.
-fn is_our_name(path: &Path, kind: Kind) -> bool {
-    let directory = path.parent().and_then(Path::to_str);
-    matches!(directory, Some("" | "target/release")) || is_built_from(path, kind)
+/// Whether anybody may execute a file.
+pub fn is_executable(file: &fs::Metadata) -> bool {
+    file.permissions().mode() & EXECUTE_BITS != 0
 }
 
-/// Whether an existing file is the same lesson node as the testbed's built-in copy.
-fn is_our_binary(path: &Path, kind: Kind) -> bool {
-    let is_installed_copy = || {
-        let testbed = std::env::current_exe().ok()?.canonicalize().ok()?;
-        let installed = fs::read(testbed.with_file_name(path.file_name()?)).ok()?;
-        Some(fs::read(path).ok()? == installed)
-    };
-    contains(path, &hubcast::SIGNATURE)
-        && (is_built_from(path, kind) || is_installed_copy() == Some(true))
+/// Whether a file is Rust to compile, and neither executable nor a script that is meant to be.
+fn is_source(path: &Path) -> bool {
+    let is_plain_file = |file: fs::Metadata| file.is_file() && !is_executable(&file);
+    path.extension().is_some_and(|end| end == "rs")
+        && path.metadata().is_ok_and(is_plain_file)
+        && !fs::read(path).is_ok_and(|text| text.starts_with(b"#!/"))
 }
 
-/// Whether `path` is `PROJECT/target/PROFILE/NAME`, and `PROJECT/src` has the node's source.
-fn is_built_from(path: &Path, kind: Kind) -> bool {
-    let target = path.ancestors().nth(2).filter(|up| up.ends_with("target"));
-    let (Some(target), Some(name)) = (target, path.file_name()) else {
-        return false;
-    };
-
-    let sources = target.with_file_name("src");
-    sources.join(name).with_extension("rs").exists() && find_edited_file(kind, &sources).is_none()
-}
-
-/// The first of a built-in node's source files that `dir` has in another version.
-fn find_edited_file(kind: Kind, dir: &Path) -> Option<&'static str> {
-    let read = |file: &str| fs::read(dir.join(file)).ok();
-    match kind {
-        Kind::Flood => (read("flood.rs")? != FLOOD_SOURCE.as_bytes()).then_some("flood.rs"),
-        Kind::Star => STAR_FILES.into_iter().find(|file| {
-            read(file).is_some_and(|text| read_star_source(file).is_some_and(|own| own != text))
-        }),
-        Kind::Hubcast | Kind::External => None,
+/// Whether the user has `typed` a documented name of a built-in node, and has nothing else there.
+fn is_our_name(typed: &Path, path: &Path) -> bool {
+    let is_free = path.symlink_metadata().is_err();
+    match typed.parent().and_then(Path::to_str) {
+        // `examples` writes the star's project into a directory of that name.
+        Some("") => is_free || path.join("src/star.rs").exists(),
+        // `run.sh` may have built another profile than this one.
+        Some("target/release") => {
+            is_free || (caller::is_run_sh() && contains(path, &hubcast::SIGNATURE))
+        }
+        _ => false,
     }
+}
+
+/// Whether a file is the same as the node of its name that is next to the testbed.
+fn is_installed(path: &Path) -> bool {
+    let is_same = || {
+        let installed = caller::own_program(path.file_name()?).ok()?;
+        Some(fs::read(path).ok()? == fs::read(installed).ok()?)
+    };
+    contains(path, &hubcast::SIGNATURE) && is_same() == Some(true)
 }
 
 /// Whether `path` is a regular file that contains `bytes`.

@@ -10,6 +10,9 @@ use super::Host;
 use super::diagnosis::Diagnosis;
 use crate::support::failure::Failure;
 
+/// How to run a star that cannot be simulated. `trace` and `play` simulate any source of a star.
+pub const FOR_REAL_TIME: &str = "pass its executable to --bin, without --virtual";
+
 /// A node without I/O. It appends its messages to `out`.
 pub trait Node {
     fn handle_line(&mut self, now: Instant, line: &[u8], out: &mut Vec<u8>);
@@ -23,6 +26,11 @@ pub trait Node {
     }
 
     fn has_exited(&self) -> bool {
+        false
+    }
+
+    /// Whether it has turned out that the node cannot be simulated.
+    fn needs_real_time(&self) -> bool {
         false
     }
 
@@ -104,6 +112,12 @@ impl SansIoHost {
         let lines = BufRead::split(&out[..], b'\n').map_while(Result::ok);
         self.output.extend(lines.map(|line| (node, line)));
 
+        if program.needs_real_time() {
+            return Err(Failure::usage(format!(
+                "a star that waits outside `poll`, as in `thread::sleep` or with a second thread's \
+                 timer, needs real time: {FOR_REAL_TIME}"
+            )));
+        }
         match program.describe_hang() {
             Some(reason) => Err(Failure::of(node, reason)),
             None if program.has_exited() => Err(Failure::died(node)),

@@ -85,9 +85,10 @@ pub fn run_virtual(
     progress: ProgressLine,
 ) -> Result<(RunResult, Recording), Failure> {
     let count = options.nodes.count;
-    let small_nodes = match options.nodes.bin.as_ref().map(|program| program.kind) {
-        Some(Kind::Flood) => Some(built_in::start_floods(count)),
-        Some(Kind::Star) => Some(built_in::start_stars(
+    let small_nodes = match &options.nodes.bin {
+        Some(flood) if flood.kind == Kind::Flood => Some(built_in::start_floods(count)),
+        Some(star) if star.is_star() => Some(built_in::start_stars(
+            star.stepper()?,
             options.node_ids(),
             options.program_args(),
             dir,

@@ -117,7 +117,7 @@ impl Challenge {
 
         let mut options = Options::new(Job::Workload)
             .with(&[words(self.args), own_args.clone(), node_args].concat())
-            .map_err(|error| Failure::new(error.to_string()))?;
+            .map_err(|error| Failure::usage(error.0))?;
         options.job = Job::Challenge(self.id);
         options.output.verbose = challenges.verbose;
         options.seed = challenges.seed;

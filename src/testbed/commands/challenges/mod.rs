@@ -102,18 +102,18 @@ impl Challenges {
 
     /// Candidate program files for a challenge. A source file next to its binary is ignored.
     fn candidates(&self, id: &str) -> Vec<PathBuf> {
-        let Some(bin) = self.bin.as_deref() else {
+        let Some(bin) = &self.bin else {
             return Vec::new();
         };
-        let Ok(entries) = std::fs::read_dir(bin) else {
-            return vec![bin.to_owned()];
+        let (true, Ok(entries)) = (bin.is_dir(), bin.read_dir()) else {
+            return vec![bin.to_path_buf()];
         };
         let mut paths: Vec<PathBuf> = entries
             .filter_map(|entry| Some(entry.ok()?.path()))
             .filter(|path| path.file_stem().is_some_and(|stem| stem == id))
             .collect();
         paths.sort();
-        let is_program = |path: &PathBuf| job::find_program(Some(path)).is_ok();
+        let is_program = |path: &PathBuf| job::check_executable(path).is_ok();
         if paths.iter().any(is_program) {
             paths.retain(is_program);
         } else {
@@ -231,7 +231,7 @@ impl Challenges {
             "--maelstrom" => self.maelstrom = true,
             "--seed" => self.seed = arg.integer(0, u64::MAX)?,
             "--topology" => self.topology = Some(arg.one_of(Topology::ALL)?),
-            "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
+            "--bin" => self.bin = Some(Program::identify(arg.text()?)?),
             _ => arg.unhandled(),
         }
         Ok(())

@@ -162,7 +162,7 @@ fn suggest_commands(challenges: &Challenges, failed: &[&str]) -> String {
 
 /// If `--bin` is a directory, lists the files tested and the challenges that had no program.
 fn describe_programs(challenges: &Challenges, runs: &[&Challenge]) -> String {
-    if !challenges.bin.as_deref().is_some_and(Path::is_dir) {
+    if !challenges.bin.as_ref().is_some_and(|bin| bin.is_dir()) {
         return String::new();
     }
     let programs: Vec<String> = numbers(runs.iter().copied())

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use super::{job, print};
 use crate::nodes::processes::error_hint;
-use crate::nodes::signals;
+use crate::nodes::{compiler, signals};
 use crate::run::options::Options;
 use crate::support::args::caller;
 use crate::support::failure::Failure;
@@ -76,6 +76,7 @@ impl Assignment {
         let (mut reader, writer) = io::pipe()?;
         let child = caller::own_command()?
             .env(ASSIGNMENT, assignment)
+            .envs(compiler::share_builds())
             .process_group(0)
             .stdin(Stdio::piped())
             .stdout(writer.try_clone()?)

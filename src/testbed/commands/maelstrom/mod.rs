@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use super::{check_for_signal, handle_signals, own_program, programs_on_path};
+use super::{check_for_signal, handle_signals, programs_on_path};
 use crate::nodes::diagnosis::Diagnosis;
 use crate::nodes::log_path;
 use crate::nodes::signals::Group;
@@ -279,7 +279,10 @@ fn program_from_env() -> Option<PathBuf> {
 
 /// Whether `path` resolves to hubcast or this testbed.
 fn is_own_program(path: &Path) -> bool {
-    let own = [std::env::current_exe().ok(), own_program().ok()];
+    let own = [
+        std::env::current_exe().ok(),
+        caller::own_program("hubcast").ok(),
+    ];
     let mut own = own.iter().flatten().flat_map(fs::canonicalize);
     fs::canonicalize(path).is_ok_and(|path| own.any(|own| own == path))
 }

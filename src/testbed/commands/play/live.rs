@@ -279,8 +279,7 @@ impl Live {
         // for that of the previous run.
         let mut shared = locked(&self.shared);
         let recording = self.create_recording(program)?;
-        let path = std::path::absolute(program.as_os_str())
-            .map_err(Failure::cannot("find the working directory"))?;
+        let path = job::find_program(Some(program))?;
         let _node_files = NodeFiles::watch(&self.dir);
         let mut nodes = job::start_nodes(&options, &path, &self.dir)?;
         shared.started = Some(std::time::Instant::now());

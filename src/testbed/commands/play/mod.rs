@@ -82,7 +82,7 @@ impl Play {
 
     pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
         match arg.name {
-            "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
+            "--bin" => self.bin = Some(Program::identify(arg.text()?)?),
             "-w" => self.workload = Some(arg.value.to_owned()),
             "--story" => self.file = Some(PathBuf::from(arg.value)),
             "-p" => self.port = arg.integer(0, u64::from(u16::MAX))? as u16,

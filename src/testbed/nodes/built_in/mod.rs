@@ -8,7 +8,7 @@ mod process;
 mod protocol;
 mod stepped;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use hubcast::time::Instant;
 
@@ -17,7 +17,7 @@ use super::sans_io::{Node, SansIoHost};
 use crate::support::failure::Failure;
 use flood::Flood;
 use process::Stepper;
-pub use process::read_source as read_star_source;
+pub use process::{installed_stepper, read_star_project};
 use stepped::SteppedStar;
 
 /// Returns a cluster of `flood` nodes.
@@ -25,14 +25,26 @@ pub fn start_floods(nodes: usize) -> SansIoHost {
     SansIoHost::new(nodes, || Box::new(Flood::default()))
 }
 
+/// The source of a stepper, in one piece, that runs the star at this path.
+pub fn stepper_around(star: &Path) -> String {
+    let inline = |name: &str, text: &str| format!("mod {name} {{\n{text}}}");
+    let protocol = inline("protocol", include_str!("protocol.rs"));
+    let virtual_time = inline("virtual_time", include_str!("virtual_time.rs"));
+
+    include_str!("stepper.rs")
+        .replacen("mod protocol;", &protocol, 1)
+        .replacen("mod virtual_time;", &virtual_time, 1)
+        .replacen(r#""../../../star.rs""#, &format!("{star:?}"), 1)
+}
+
 /// Checks that this many stars can be simulated.
 ///
 /// # Errors
 ///
 /// [`Failure`] if the stepper cannot be started, or too few files may be open.
-pub fn check_stars(nodes: usize) -> Result<(), Failure> {
+pub fn check_stars(stepper: &Path, nodes: usize) -> Result<(), Failure> {
     file_limit::check_room_for(nodes)?;
-    Stepper::start(&[], None).map(drop)
+    Stepper::start(stepper, &[], None).map(drop)
 }
 
 /// Returns a cluster of stars with these `names` and `args`. Their logs go to `dir`, if given.
@@ -41,13 +53,14 @@ pub fn check_stars(nodes: usize) -> Result<(), Failure> {
 ///
 /// [`Failure`] if a star cannot be started.
 pub fn start_stars(
+    stepper: PathBuf,
     names: Vec<String>,
     args: Vec<String>,
     dir: Option<&Path>,
 ) -> Result<SansIoHost, Failure> {
     let dir = dir.map(Path::to_owned);
     SansIoHost::try_new(names.len(), move |node| {
-        let star = SteppedStar::start(&names[node], &args, dir.as_deref())?;
+        let star = SteppedStar::start(&stepper, &names[node], &args, dir.as_deref())?;
         Ok(Box::new(star))
     })
 }

@@ -5,15 +5,18 @@
 
 use std::ffi::c_int;
 use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
+use std::iter;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::{Child, Command, ExitStatus};
 use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::protocol::{NEVER, Nfds, POLLIN, PollFd, VERSION, read_number};
+use super::protocol::{
+    NEEDS_REAL_TIME, NEVER, Nfds, POLLIN, PROJECT, PollFd, VERSION, read_number,
+};
 use crate::nodes::processes::error_hint;
 use crate::support::failure::Failure;
 
@@ -32,23 +35,35 @@ const MAX_OUTPUT: usize = 256 << 20;
 
 const REINSTALL: &str = "install all of hubcast's programs together, or use run.sh";
 
-/// The stepper is installed next to the testbed.
+/// How many bytes are quoted of what a stepper logs if it dies before it begins.
+const MAX_LAST_WORDS: u64 = 1000;
+
+/// The stepper of our own star.
+///
+/// # Errors
+///
+/// [`Failure`] if the testbed cannot find itself.
 #[cfg(not(test))]
-fn locate() -> io::Result<PathBuf> {
-    let testbed = std::env::current_exe()?.canonicalize()?;
-    Ok(testbed.with_file_name("star-stepper"))
+pub fn installed_stepper() -> Result<PathBuf, Failure> {
+    crate::support::args::caller::own_program("star-stepper")
 }
 
 /// Compiles a stepper for the unit tests, which cannot rely on `star-stepper` having been built.
 #[cfg(test)]
-fn locate() -> io::Result<PathBuf> {
+pub fn installed_stepper() -> Result<PathBuf, Failure> {
     static PATH: std::sync::LazyLock<PathBuf> = std::sync::LazyLock::new(|| {
         // Other processes may be running these tests too, so the file is replaced in one step.
         let path = std::env::current_exe().unwrap().with_extension("stepper");
         let dir = path.with_extension(std::process::id().to_string());
         let mut rustc = Command::new("rustc");
         rustc
-            .args(["--edition", "2024", "-O", "--out-dir"])
+            .args([
+                "--edition",
+                "2024",
+                "-O",
+                "--cfg=feature=\"project\"",
+                "--out-dir",
+            ])
             .arg(&dir);
         rustc.arg(concat!(
             env!("CARGO_MANIFEST_DIR"),
@@ -63,14 +78,31 @@ fn locate() -> io::Result<PathBuf> {
     Ok(PATH.clone())
 }
 
-/// The text of one of the star's source files, such as `star/json.rs`, when the stepper was built.
-pub fn read_source(file: &str) -> Option<Vec<u8>> {
-    let mut stepper = Stepper::spawn(Command::new(locate().ok()?)).ok()?;
-    writeln!(stepper.channel, "{file}").ok()?;
+/// The path and the text of each file of the star and its tests, when our stepper was built.
+///
+/// # Errors
+///
+/// A usage [`Failure`] if the stepper is missing or does not have them.
+pub fn read_star_project() -> Result<Vec<(String, String)>, Failure> {
+    let path = installed_stepper()?;
+    let read = || {
+        let mut stepper = Stepper::spawn(Command::new(&path))?;
+        stepper.channel.write_all(PROJECT.as_bytes())?;
+        io::read_to_string(&stepper.channel)
+    };
 
-    let mut text = Vec::new();
-    stepper.channel.read_to_end(&mut text).ok()?;
-    stepper.child.wait().ok()?.success().then_some(text)
+    let reason = match read() {
+        Ok(text) if text.ends_with('\0') => {
+            let mut parts = text.split_terminator('\0').map(String::from);
+            return Ok(iter::from_fn(|| parts.next().zip(parts.next())).collect());
+        }
+        Ok(_) => "it does not have them".into(),
+        Err(error) => error.to_string(),
+    };
+    Err(Failure::usage(format!(
+        "cannot get the star's files from {}: {reason}; {REINSTALL}",
+        path.display()
+    )))
 }
 
 /// How a turn ended.
@@ -81,6 +113,8 @@ pub enum TurnEnd {
     Exited(String),
     /// It did not end within [`MAX_TURN`].
     Stuck,
+    /// The star waits where virtual time cannot wake it.
+    NeedsRealTime,
 }
 
 /// A running stepper. Dropping it ends the process.
@@ -92,13 +126,12 @@ pub struct Stepper {
 }
 
 impl Stepper {
-    /// Starts a stepper whose star gets `args`, and works in `dir`.
+    /// Starts the stepper at `path`. Its star gets `args`, and works in `dir`.
     ///
     /// # Errors
     ///
     /// A usage [`Failure`] if the program is missing, is of another version or cannot run here.
-    pub fn start(args: &[String], dir: Option<&Path>) -> Result<Stepper, Failure> {
-        let path = locate().map_err(Failure::cannot("find the testbed's own binary"))?;
+    pub fn start(path: &Path, args: &[String], dir: Option<&Path>) -> Result<Stepper, Failure> {
         let refuse = |reason: &str| {
             Failure::usage(format!(
                 "cannot simulate the star: {}: {reason}",
@@ -110,7 +143,7 @@ impl Stepper {
         }
 
         // Without a backtrace, a panic inside std would not name the star's line.
-        let mut command = Command::new(&path);
+        let mut command = Command::new(path);
         command.args(args).env("RUST_BACKTRACE", "1");
         command.current_dir(dir.unwrap_or(Path::new(".")));
         let mut stepper = Stepper::spawn(command)
@@ -123,8 +156,29 @@ impl Stepper {
         match greeting.strip_prefix("error: ") {
             Some(reason) => Err(refuse(reason.trim_end())),
             None if greeting == VERSION => Ok(stepper),
+            None if greeting.is_empty() => Err(refuse(&stepper.describe_early_end())),
             None => Err(refuse(&format!("it is from another version; {REINSTALL}"))),
         }
+    }
+
+    /// The status and the log of a stepper that has not greeted the testbed.
+    fn describe_early_end(&mut self) -> String {
+        let status = match self.stop() {
+            Ok(status) => status.to_string(),
+            Err(error) => error.to_string(),
+        };
+
+        let mut log = Vec::new();
+        let _ = (&self.pipes[1]).take(MAX_LAST_WORDS).read_to_end(&mut log);
+        let log = String::from_utf8_lossy(&log);
+        let quoted = String::from_iter(log.lines().map(|line| format!("\n  {line}")));
+        format!("it did not start ({status}){quoted}")
+    }
+
+    /// Ends the process, unless it has ended by itself.
+    fn stop(&mut self) -> io::Result<ExitStatus> {
+        let _ = self.child.kill();
+        self.child.wait()
     }
 
     fn spawn(mut command: Command) -> io::Result<Stepper> {
@@ -206,17 +260,17 @@ impl Stepper {
         match read_number(&self.channel) {
             Ok(NEVER) => TurnEnd::Asleep(None),
             Ok(deadline) => TurnEnd::Asleep(Some(Instant::from_micros(deadline))),
-            Err(_) => TurnEnd::Exited(match self.child.wait() {
-                Ok(status) => status.to_string(),
-                Err(error) => error.to_string(),
-            }),
+            Err(_) => match self.child.wait() {
+                Ok(status) if status.code() == Some(NEEDS_REAL_TIME) => TurnEnd::NeedsRealTime,
+                Ok(status) => TurnEnd::Exited(status.to_string()),
+                Err(error) => TurnEnd::Exited(error.to_string()),
+            },
         }
     }
 }
 
 impl Drop for Stepper {
     fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let _ = self.stop();
     }
 }

@@ -1,8 +1,8 @@
 //! What the testbed and a stepper say to each other, over the socket that is the stepper's stdin.
 //!
-//! The testbed begins with a line. If that names one of the star's source files, the stepper writes
-//! the text that it was built from, and exits. If it is [`VERSION`], the stepper repeats it, or else
-//! writes why it cannot run. Then they take turns:
+//! The testbed begins with a line. If that is [`PROJECT`], the stepper writes the path and the text
+//! of each file of the star and its tests, each followed by a zero byte, and exits. If it is
+//! [`VERSION`], the stepper repeats it, or else writes why it cannot run. Then they take turns:
 //!
 //! | writer | content |
 //! |---|---|
@@ -15,7 +15,13 @@ use std::ffi::{c_int, c_short};
 use std::io::{self, Read};
 
 /// Change this whenever the protocol changes.
-pub const VERSION: &str = "star-stepper 2\n";
+pub const VERSION: &str = "star-stepper 3\n";
+
+/// Asks for the star's files.
+pub const PROJECT: &str = "project\n";
+
+/// The exit status of a stepper whose star waits where virtual time cannot wake it.
+pub const NEEDS_REAL_TIME: i32 = 117;
 
 /// The deadline of a star that waits only for input.
 pub const NEVER: u64 = u64::MAX;

@@ -9,7 +9,7 @@ use hubcast::time::Instant;
 use super::process::{MAX_TURN, Stepper, TurnEnd};
 use crate::nodes::NodeLog;
 use crate::nodes::diagnosis::{Diagnosis, ProcessState};
-use crate::nodes::sans_io::Node;
+use crate::nodes::sans_io::{FOR_REAL_TIME, Node};
 use crate::support::failure::Failure;
 use crate::support::words::plural;
 
@@ -43,15 +43,20 @@ pub struct SteppedStar {
 }
 
 impl SteppedStar {
-    /// Starts the node `name` with `args`. It keeps a log only if the run has a `dir`.
+    /// Starts the node `name` with `args`, in this `stepper`. It keeps a log only if the run has a `dir`.
     ///
     /// # Errors
     ///
     /// [`Failure`] if the stepper cannot be started, or the log cannot be opened.
-    pub fn start(name: &str, args: &[String], dir: Option<&Path>) -> Result<SteppedStar, Failure> {
+    pub fn start(
+        stepper: &Path,
+        name: &str,
+        args: &[String],
+        dir: Option<&Path>,
+    ) -> Result<SteppedStar, Failure> {
         let log = dir.map(|dir| NodeLog::open(dir, name)).transpose();
         Ok(SteppedStar {
-            stepper: Stepper::start(args, dir)?,
+            stepper: Stepper::start(stepper, args, dir)?,
             state: TurnEnd::Asleep(None),
             input: Vec::new(),
             partial: Vec::new(),
@@ -116,7 +121,7 @@ impl Node for SteppedStar {
     fn poll_timeout(&self) -> Option<Instant> {
         match self.state {
             TurnEnd::Asleep(deadline) => deadline,
-            TurnEnd::Exited(_) | TurnEnd::Stuck => None,
+            TurnEnd::Exited(_) | TurnEnd::Stuck | TurnEnd::NeedsRealTime => None,
         }
     }
 
@@ -124,11 +129,15 @@ impl Node for SteppedStar {
         matches!(self.state, TurnEnd::Exited(_))
     }
 
+    fn needs_real_time(&self) -> bool {
+        matches!(self.state, TurnEnd::NeedsRealTime)
+    }
+
     fn describe_hang(&self) -> Option<String> {
         if matches!(self.state, TurnEnd::Stuck) {
             Some(format!(
                 "spent {} s in a single turn, which looks like an endless loop, or a wait outside \
-                 `poll`, which needs real time",
+                 `poll`, which needs real time: {FOR_REAL_TIME}",
                 MAX_TURN.as_secs()
             ))
         } else if self.idle_turns >= MAX_IDLE_TURNS {

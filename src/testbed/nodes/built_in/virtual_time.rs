@@ -3,7 +3,7 @@
 //! The linker prefers a program's own functions to the C library's. So `Instant::now` ends up in
 //! this [`clock_gettime`], and the star's wait in this [`poll`]. Where the real one would sleep, it
 //! ends the *turn*: it tells the testbed its deadline, and gets back a later time and any new input.
-//! The clock stands still during a turn.
+//! The clock stands still during a turn, so no other wait for it could end.
 
 use std::collections::VecDeque;
 use std::ffi::{c_int, c_long, c_void};
@@ -14,10 +14,11 @@ use std::os::unix::process::parent_id;
 use std::ptr::null_mut;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread::ThreadId;
 use std::time::{Duration, Instant};
 use std::{process, slice, thread};
 
-use super::protocol::{NEVER, Nfds, POLLIN, PollFd, VERSION, read_number};
+use super::protocol::{NEEDS_REAL_TIME, NEVER, Nfds, POLLIN, PollFd, VERSION, read_number};
 
 unsafe extern "C" {
     fn dup2(from: c_int, to: c_int) -> c_int;
@@ -35,6 +36,9 @@ const WATCH_INTERVAL: c_long = 200_000;
 
 /// The virtual time, in microseconds.
 static NOW: AtomicU64 = AtomicU64::new(0);
+
+/// The one thread that may read the clock: the first of the star's that does.
+static CLOCK_READER: Mutex<Option<ThreadId>> = Mutex::new(None);
 
 static SESSION: Mutex<Option<Session>> = Mutex::new(None);
 
@@ -80,6 +84,7 @@ fn check_clock() -> io::Result<()> {
         let text = "it does not control the clock on this system, so the star needs real time";
         return Err(io::Error::other(text));
     }
+    *CLOCK_READER.lock().unwrap() = None;
     Ok(())
 }
 
@@ -149,9 +154,18 @@ fn is_stdin_readable() -> bool {
     unsafe { select(1, read, null_mut(), null_mut(), timeout) > 0 }
 }
 
+/// Every wait with a timeout reads the clock, so a second thread that does may have a timer.
+fn read_clock() -> Duration {
+    let reader = thread::current().id();
+    if *CLOCK_READER.lock().unwrap().get_or_insert(reader) != reader {
+        process::exit(NEEDS_REAL_TIME);
+    }
+    Duration::from_micros(NOW.load(Ordering::Relaxed))
+}
+
 #[unsafe(no_mangle)]
 extern "C" fn clock_gettime(_clock: c_int, time: &mut [c_long; 2]) -> c_int {
-    let now = Duration::from_micros(NOW.load(Ordering::Relaxed));
+    let now = read_clock();
     *time = [now.as_secs() as c_long, now.subsec_nanos() as c_long];
     0
 }
@@ -160,7 +174,7 @@ extern "C" fn clock_gettime(_clock: c_int, time: &mut [c_long; 2]) -> c_int {
 #[cfg(all(target_env = "gnu", target_pointer_width = "32"))]
 #[unsafe(no_mangle)]
 extern "C" fn __clock_gettime64(_clock: c_int, time: *mut [i64; 2]) -> c_int {
-    let now = Duration::from_micros(NOW.load(Ordering::Relaxed));
+    let now = read_clock();
     // SAFETY: the caller passes a `struct __timespec64`.
     unsafe { time.write_unaligned([now.as_secs() as i64, now.subsec_nanos().into()]) };
     0
@@ -199,16 +213,30 @@ unsafe extern "C" fn poll(entries: *mut PollFd, count: Nfds, timeout_ms: c_int) 
     entries.iter().filter(|entry| entry.revents != 0).count() as c_int
 }
 
-/// `thread::sleep` never returns, since no time passes in a turn. The testbed then says so, where a
-/// real sleep would only slow the run down without showing in its figures.
+/// A real `thread::sleep` would only slow the run down, without showing in its figures.
 #[unsafe(no_mangle)]
 extern "C" fn nanosleep(_time: *const c_void, _rest: *mut c_void) -> c_int {
-    loop {
-        thread::park();
-    }
+    process::exit(NEEDS_REAL_TIME)
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn clock_nanosleep(_: c_int, _: c_int, time: *const c_void, rest: *mut c_void) -> c_int {
     nanosleep(time, rest)
+}
+
+/// std seeds its hashers with this. With constant bytes, a `HashSet` has the same order in each run.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn getrandom(bytes: *mut u8, length: usize, _flags: c_int) -> isize {
+    // SAFETY: the caller passes room for `length` bytes.
+    unsafe { bytes.write_bytes(1, length) };
+    length as isize
+}
+
+/// On a Mac, std calls this one.
+#[cfg(target_vendor = "apple")]
+#[unsafe(no_mangle)]
+unsafe extern "C" fn CCRandomGenerateBytes(bytes: *mut u8, length: usize) -> c_int {
+    // SAFETY: the caller passes room for `length` bytes.
+    unsafe { getrandom(bytes, length, 0) };
+    0
 }

@@ -6,7 +6,6 @@ use std::path::Path;
 
 use crate::nodes::file_limit::FILES_PER_NODE;
 use crate::nodes::memory_limit;
-use crate::support::args::caller;
 
 /// How many bytes to read when diagnosing a script; enough for most first lines.
 const HEADER_SIZE: u64 = 200;
@@ -33,7 +32,7 @@ pub fn build_hint(program: &Path) -> Option<String> {
     const LAUNCHER: &str = "a script that starts it";
     let (language, tool, result) = match program.extension()?.to_str()? {
         "go" => ("Go", "go build", BINARY),
-        "rs" => ("Rust", &*rust_command(program), BINARY),
+        "rs" => ("Rust", "rustc", BINARY),
         "c" => ("C", "cc", BINARY),
         "cc" | "cpp" | "cxx" => ("C++", "c++", BINARY),
         "cs" => ("C#", "dotnet build", BINARY),
@@ -48,17 +47,6 @@ pub fn build_hint(program: &Path) -> Option<String> {
     is_plain_script(program).then(|| {
         format!("it is {language} source code; compile it with `{tool}` and pass {result} to --bin")
     })
-}
-
-/// The command that compiles a Rust source file, with optimisations.
-fn rust_command(source: &Path) -> String {
-    let is_cargo_src = |dir: &Path| dir.ends_with("src") && dir.join("../Cargo.toml").exists();
-    let full_path = std::path::absolute(source).unwrap_or_default();
-    if full_path.ancestors().any(is_cargo_src) {
-        "cargo build --release".into()
-    } else {
-        format!("rustc --edition 2024 -O {}", caller::quote_path(source))
-    }
 }
 
 /// An error message suffix that explains why a script cannot run as is, or why it was run by sh.

@@ -22,7 +22,10 @@ pub fn fingerprint(options: &Options, program: Option<&Path>) -> Option<String> 
     }
 
     let mut options = options.clone();
-    let kind = options.nodes.bin.take()?.kind;
+    let bin = options.nodes.bin.take()?;
+    // A source is compiled into another directory each time.
+    let source = std::path::absolute(&*bin).ok().filter(|_| bin.is_source);
+    let (kind, program) = (bin.kind, source.as_deref().or(program));
     options.output = Default::default();
     options.has_seed = false;
     options.load.has_concurrency = false;

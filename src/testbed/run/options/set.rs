@@ -120,7 +120,7 @@ impl Options {
                 self.seed = arg.integer(0, u64::MAX)?;
                 self.has_seed = true;
             }
-            "--bin" => self.nodes.bin = Some(Program::resolve(arg.text()?)),
+            "--bin" => self.nodes.bin = Some(Program::identify(arg.text()?)?),
             "--strict" => self.rules.strict = true,
             "--accidents" => self.rules.quirks = Some(arg.one_of([("yes", true), ("no", false)])?),
 

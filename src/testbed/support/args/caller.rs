@@ -11,7 +11,7 @@
 //! the source tree, and passes the user's directory as `RUN_SH_FROM` and the cargo profile as
 //! `RUN_SH_PROFILE`.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -19,6 +19,8 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 pub use hubcast::config::quote;
+
+use crate::support::failure::Failure;
 
 /// Placeholder for the program name in our messages. [`adapt_text`] replaces it.
 const PLACEHOLDER: &str = "./run.sh";
@@ -72,6 +74,23 @@ pub fn own_command() -> io::Result<Command> {
         command.current_dir(sources);
     }
     Ok(command)
+}
+
+/// The path of another of our programs, such as `hubcast`. They are all next to the testbed.
+///
+/// # Errors
+///
+/// [`Failure`] if the testbed cannot find its own executable.
+pub fn own_program(name: impl AsRef<OsStr>) -> Result<PathBuf, Failure> {
+    let testbed = std::env::current_exe()
+        .and_then(|path| path.canonicalize())
+        .map_err(Failure::cannot("find the testbed's own binary"))?;
+    Ok(testbed.with_file_name(name))
+}
+
+/// Whether `run.sh` started the testbed, and so has just built our nodes from their sources.
+pub fn is_run_sh() -> bool {
+    std::env::var_os("RUN_SH").is_some()
 }
 
 /// Whether `run.sh` chose the unoptimised build.

@@ -1,0 +1,174 @@
+//! Compiles the Rust source that `--bin` names, with the user's `rustc`.
+//!
+//! A command's builds go into a temporary directory, which it shares with its child runs. So each
+//! is made once, and none is left for a later command to mistake for the latest edit.
+
+use std::env;
+use std::ffi::OsString;
+use std::fs::{self, DirBuilder};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, RandomState};
+use std::io::{self, Write};
+use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::Mutex;
+
+use super::{built_in, locked};
+use crate::support::failure::{Failure, with_path};
+
+/// The environment variable that names the directory of a parent's builds.
+const SHARED: &str = "HUBCAST_BUILDS";
+
+/// The directory of this process's builds, and the process that deletes it.
+static BUILDS: Mutex<Option<(PathBuf, Child)>> = Mutex::new(None);
+
+/// What to make of a source.
+#[derive(Clone, Copy, Debug, Hash, PartialEq, Eq)]
+pub enum Product {
+    /// An object file, which quickly shows what kind of program it is. It is made first, and is the
+    /// only one for which rustc prints warnings.
+    Object,
+    /// An optimised program.
+    Executable,
+    /// A stepper around the star.
+    Stepper,
+}
+
+/// Compiles `source`, unless this command has done so already. Returns the path of the `product`.
+///
+/// # Errors
+///
+/// A usage [`Failure`] if there is no rustc or it rejects the source; its errors go to stderr.
+pub fn compile(source: &Path, product: Product) -> Result<PathBuf, Failure> {
+    let dir = find_dir().map_err(Failure::cannot("create a directory for the build"))?;
+    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one((source, product));
+    let output = dir.join(format!("node-{hash:x}"));
+    if output.exists() {
+        return Ok(output);
+    }
+
+    let mut rustc = prepare_rustc(product);
+    rustc.arg("-o").arg(&output).arg("--");
+
+    let name = source.display();
+    let problem = match product {
+        Product::Stepper => compile_stepper(rustc, source),
+        Product::Object | Product::Executable => compile_alone(rustc, source),
+    };
+    let problem = problem.unwrap_or_else(|error| {
+        Some(format!(
+            "cannot start rustc to compile {name}: {error}; install Rust from https://rustup.rs, \
+             or pass an executable to --bin"
+        ))
+    });
+    problem.map_or(Ok(output), |text| Err(Failure::usage(text)))
+}
+
+/// The optimisation and the checks match those that `run.sh` gives the star.
+fn prepare_rustc(product: Product) -> Command {
+    let mut rustc = Command::new("rustc");
+    rustc.args([
+        "--edition=2024",
+        "--crate-name=node",
+        "-Cdebug-assertions=no",
+    ]);
+    match product {
+        Product::Object => rustc.arg("--emit=obj"),
+        Product::Executable => rustc.args(["--cap-lints=allow", "-Copt-level=2"]),
+        Product::Stepper => rustc.arg("--cap-lints=allow"),
+    };
+
+    // These let a backtrace name the user's line, with the path as typed.
+    rustc.arg("-Cdebuginfo=line-tables-only");
+    if let Ok(here) = env::current_dir() {
+        rustc.arg(format!("--remap-path-prefix={}=", here.display()));
+    }
+    if cfg!(target_os = "macos") {
+        rustc.arg("-Csplit-debuginfo=unpacked");
+    }
+    rustc
+}
+
+/// Returns what the user should do, if it fails.
+fn compile_alone(mut rustc: Command, source: &Path) -> io::Result<Option<String>> {
+    if rustc.arg(source).stdin(Stdio::null()).status()?.success() {
+        return Ok(None);
+    }
+
+    let mut text = format!("cannot compile {}", source.display());
+    let read_manifest = |dir: &Path| fs::read_to_string(dir.join("Cargo.toml")).ok();
+    let manifest = source.ancestors().find_map(read_manifest);
+    if manifest.is_some_and(|manifest| manifest.contains("[dependencies")) {
+        text += "; if it needs crates, run `cargo build --release` and pass the binary to --bin";
+    }
+    Ok(Some(text))
+}
+
+/// Returns what the user should do, if it fails. The star itself is known to compile.
+fn compile_stepper(mut rustc: Command, star: &Path) -> io::Result<Option<String>> {
+    // For a program on stdin, paths are relative to the current directory, as the user's is.
+    rustc.arg("-").stdin(Stdio::piped()).stderr(Stdio::piped());
+    let mut rustc = rustc.spawn()?;
+    if let Some(stdin) = &mut rustc.stdin {
+        // If this fails, so does rustc.
+        let _ = stdin.write_all(built_in::stepper_around(star).as_bytes());
+    }
+    let ended = rustc.wait_with_output()?;
+    if ended.status.success() {
+        return Ok(None);
+    }
+
+    let errors = String::from_utf8_lossy(&ended.stderr);
+    let advice = if errors.contains("`main` is private") {
+        "declare its `main` as `pub fn main`"
+    } else {
+        let _ = io::stderr().write_all(errors.as_bytes());
+        "it must also compile as a module, so write `super::` for `crate::`"
+    };
+    Ok(Some(format!(
+        "cannot simulate {}: {advice}",
+        star.display()
+    )))
+}
+
+/// The directory of the builds. It is created on first use.
+fn find_dir() -> io::Result<PathBuf> {
+    if let Some(dir) = env::var_os(SHARED) {
+        return Ok(dir.into());
+    }
+    let mut builds = locked(&BUILDS);
+    if let Some((dir, _)) = &*builds {
+        return Ok(dir.clone());
+    }
+
+    let name = format!("hubcast-build-{:x}", RandomState::new().hash_one(()));
+    let dir = std::path::absolute(env::temp_dir().join(name))?;
+    let created = DirBuilder::new().mode(0o700).create(&dir);
+    created.map_err(with_path(&dir))?;
+
+    // The shell's stdin closes however this process ends, even if its whole group is killed.
+    let cleaner = Command::new("/bin/sh")
+        .args(["-c", r#"read -r _; command -p rm -rf "$0""#])
+        .arg(&dir)
+        .process_group(0)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()?;
+    *builds = Some((dir.clone(), cleaner));
+    Ok(dir)
+}
+
+/// The environment variable that lets a child run use this process's builds, if it has any.
+pub fn share_builds() -> Option<(&'static str, OsString)> {
+    let builds = locked(&BUILDS);
+    builds.as_ref().map(|(dir, _)| (SHARED, dir.into()))
+}
+
+/// Deletes the builds now, instead of just after this process has ended.
+pub fn delete_builds() {
+    if let Some((_, mut cleaner)) = locked(&BUILDS).take() {
+        let _ = cleaner.wait();
+    }
+}

@@ -1,0 +1,171 @@
+//! `--bin FILE.rs`, and the star's project that `examples` writes.
+
+use crate::*;
+
+const TIMER: &str = "link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
+
+/// The first line of the star's `main`.
+const START: &str = "let mut star = Star::default();";
+
+/// The star's project, in a path with a space.
+struct Home(PathBuf);
+
+impl Home {
+    fn new(name: &str) -> Home {
+        let dir = empty_dir(&format!("at home-{name}"));
+        run_command(0, installed(&dir, "examples lesson"));
+        fs::create_dir(dir.join("tmp")).unwrap();
+        Home(dir.join("lesson/star"))
+    }
+
+    fn edit(&self, file: &str, old: &str, new: &str) {
+        let text = fs::read_to_string(self.0.join(file)).unwrap();
+        assert_eq!(text.matches(old).count(), 1, "occurrences of {old}");
+        fs::write(self.0.join(file), text.replace(old, new)).unwrap();
+    }
+
+    fn command(&self, args: &str) -> Command {
+        let mut command = installed(&self.0, args);
+        command.env("TMPDIR", self.0.join("../../tmp"));
+        command
+    }
+
+    /// Runs `hubcast ARGS`, which must leave no build behind.
+    #[track_caller]
+    fn run(&self, status: i32, args: &str) -> Exited {
+        let exited = run_command(status, self.command(args));
+        assert_eq!(self.count_builds(), 0);
+        exited
+    }
+
+    fn count_builds(&self) -> usize {
+        fs::read_dir(self.0.join("../../tmp")).unwrap().count()
+    }
+
+    /// Runs a shell script here, with `hubcast` as `$0`.
+    #[track_caller]
+    fn shell(&self, script: &str) -> Exited {
+        let mut command = shell(script, env!("CARGO_BIN_EXE_hubcast"));
+        run_command(0, command.current_dir(&self.0).env_remove("MAELSTROM"))
+    }
+}
+
+#[test]
+fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
+    let home = Home::new("experiment");
+    let partition = "partition --virtual --node-count 3 --rate 20 --time-limit 5 --bin";
+    let messages = || fs::read(home.0.join("store/latest/messages.jsonl")).unwrap();
+
+    home.run(0, &format!("{partition} star"));
+    let of_installed = messages();
+    home.run(0, &format!("{partition} src/star.rs"));
+    assert!(messages() == of_installed, "a copy should run as our star");
+
+    home.edit("src/star.rs", TIMER, "link.send_at = None;");
+    fs::rename(home.0.join("src/star.rs"), home.0.join("src/my node.rs")).unwrap();
+    let failed = home.run(1, &format!("{partition} 'src/my node.rs'"));
+    failed.stdout.assert_contains(" lost");
+    assert_eq!(failed.stderr.matches("--> src/my node.rs:").count(), 1);
+    assert_eq!(files::list_visible(home.0.join("src")).len(), 2);
+}
+
+#[test]
+fn a_source_that_cannot_be_compiled_is_a_usage_error() {
+    let home = Home::new("errors");
+    let mut without_rustc = home.command("trace --bin src/star.rs");
+    let stderr = run_command(2, without_rustc.env("PATH", "/nowhere")).stderr;
+    stderr.assert_contains("rustup.rs");
+
+    home.edit("src/star/json.rs", "pub fn parse(", "pub parse(");
+    for command in ["trace", "play", "challenges", "torture", "test -w echo"] {
+        let stderr = home.run(2, &format!("{command} --bin src/star.rs")).stderr;
+        stderr.assert_contains("--> src/star/json.rs:");
+    }
+    assert!(!home.0.join("store").exists());
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_star_that_cannot_be_simulated_is_told_what_to_do() {
+    let sleep = "std::thread::sleep(BATCH_TIME);";
+    let timeout = "let _ = std::sync::mpsc::channel::<()>().1.recv_timeout(BATCH_TIME);";
+    let in_thread = |wait| format!("{START} std::thread::spawn(|| loop {{ {wait} }});");
+    for (old, new, advice) in [
+        ("pub fn main", "fn main".into(), "`pub fn main`"),
+        ("link.ack_at = None;", sleep.into(), "real time"),
+        (START, in_thread(sleep), "real time"),
+        (START, in_thread(timeout), "real time"),
+    ] {
+        let home = Home::new("not-simulated");
+        home.edit("src/star.rs", old, &new);
+        let args = "efficient --virtual --node-count 3 --bin src/star.rs";
+        home.run(2, args).stderr.assert_contains(advice);
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_seed_repeats_with_a_hash_set() {
+    let home = Home::new("hash-set");
+    let hashed = "in std::collections::HashSet::<_>::from_iter(neighbours) {";
+    home.edit("src/star.rs", "in neighbours {", hashed);
+
+    let args = "partition --virtual --node-count 9 --time-limit 4 --loss 0.1 --bin src/star.rs";
+    let [first, second] = [(); 2].map(|()| home.run(0, args));
+    assert_eq!(first.stdout, second.stdout);
+    second.stderr.assert_contains("previous run: ");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn child_runs_share_the_commands_build() {
+    let home = Home::new("children");
+    let script = r#"
+        mkdir tools && printf '#!/bin/sh\necho >>calls; exec "$REAL" "$@"' >tools/rustc
+        chmod +x tools/rustc && export REAL="$(command -v rustc)"
+        PATH=$PWD/tools:$PATH "$0" challenges 3a 3b 3c --virtual --bin src/star.rs"#;
+    home.shell(script).stdout.assert_contains("PASS: 3 of 3");
+
+    // One call identifies the program, and one builds its stepper.
+    assert_eq!(fs::read(home.0.join("calls")).unwrap().len(), 2);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn any_other_source_runs_in_real_time() {
+    let home = Home::new("other");
+    let args = format!("test -w broadcast --node-count 1 {SHORT} --bin ../01-alone.rs");
+    home.run(0, &args);
+    let stderr = home.run(2, &format!("{args} --virtual")).stderr;
+    stderr.assert_contains("leave --virtual out");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_killed_command_leaves_no_build() {
+    let home = Home::new("killed");
+    let mut play = home.command("play --bin src/star.rs");
+    let mut play = spawn_with_pipes(play.env("BROWSER", "true"));
+    std::io::Read::read_exact(play.stdout.as_mut().unwrap(), &mut [0]).unwrap();
+    assert_eq!(home.count_builds(), 1);
+
+    play.kill().unwrap();
+    play.wait().unwrap();
+    let is_gone = (0..300).any(|_| {
+        std::thread::sleep(std::time::Duration::from_millis(100));
+        home.count_builds() == 0
+    });
+    assert!(is_gone);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_project_passes_its_tests_and_its_build_is_not_the_installed_star() {
+    let home = Home::new("cargo");
+    let cargo = "cargo test --target-dir target && cargo clippy --all-targets -- -D warnings";
+    home.shell(cargo).stdout.assert_contains("tests::cluster::");
+
+    home.run(2, "efficient --virtual --bin target/debug/star");
+    let args = format!("efficient --node-count 2 {SHORT} --bin target/debug/star");
+    home.run(0, &args).stderr.assert_lacks("installed");
+}
