@@ -19,7 +19,10 @@ impl Options {
             return Nemesis::new(&faults.types, Some(Kind::Majority.name()), never, seed);
         }
 
-        let nemesis = Nemesis::new(&faults.types, faults.kind, faults.interval, seed);
+        let mut nemesis = Nemesis::new(&faults.types, faults.kind, faults.interval, seed);
+        if self.job == Job::Test {
+            nemesis = nemesis.with_jepsen_pauses();
+        }
         if self.has_jepsens_partitions() {
             nemesis.with_jepsen_partitions()
         } else {

@@ -3,9 +3,9 @@
 //! A fault's *type* is partition, kill or pause (`--nemesis`). Its *kind* says how the links or
 //! nodes that it hits are chosen, such as `one` or `majorities-ring` (`--nemesis-kind`).
 //!
-//! **Timing.** Faults alternately start and end, with a random pause of 0.5 to 1.5 intervals
-//! between steps. (Jepsen uses 0 to 2. The mean is the same, but some of its partitions end before
-//! any node notices, and others start before the nodes have recovered from the last one.)
+//! **Timing.** Faults alternately start and end, with a random pause between steps. In `test`, it
+//! lasts 0 to 2 intervals, as in Jepsen. Elsewhere it lasts 0.5 to 1.5, so that the nodes notice
+//! each fault and have time to recover from it.
 //!
 //! **Kinds.** The kinds are shuffled, and each is used once before any repeats, so even a short run
 //! sees many. Four of the six random partitions are Jepsen's. We add `hub`, the worst case for a
@@ -146,6 +146,8 @@ const OVERLAP_CHANCE: f64 = 0.25;
 #[derive(Debug)]
 pub struct Nemesis {
     interval: Duration,
+    /// The range of a pause between steps, in intervals.
+    pause: Range<f64>,
     rng: Rng,
     types: ShuffledValues<FaultType>,
     partitions: ShuffledValues<Kind>,
@@ -173,6 +175,7 @@ impl Nemesis {
 
         Nemesis {
             interval,
+            pause: 0.5..1.5,
             rng: Rng::new(seed, "nemesis"),
             types: ShuffledValues::new(types),
             partitions: ShuffledValues::new(kinds),
@@ -185,6 +188,12 @@ impl Nemesis {
     /// Restricts partitions to Jepsen's kinds.
     pub fn with_jepsen_partitions(mut self) -> Nemesis {
         self.partitions = ShuffledValues::new(&Kind::ALL[..Kind::JEPSEN_KINDS]);
+        self
+    }
+
+    /// Draws the pauses between steps from Jepsen's range.
+    pub fn with_jepsen_pauses(mut self) -> Nemesis {
+        self.pause = 0.0..2.0;
         self
     }
 
@@ -237,7 +246,9 @@ impl Nemesis {
 
     /// Draws the time until the next step.
     pub fn draw_pause(&mut self) -> Duration {
-        self.interval.mul_f64(0.5 + self.rng.fraction())
+        let Range { start, end } = self.pause;
+        let intervals = start + (end - start) * self.rng.fraction();
+        self.interval.mul_f64(intervals)
     }
 
     /// Draws the next step in a cluster of `nodes` nodes.
@@ -404,17 +415,25 @@ mod tests {
     }
 
     #[test]
-    fn pauses_average_the_interval_and_are_never_very_short() {
-        let mut nemesis = partitions(1);
-        let pauses: Vec<f64> = (0..10_000)
-            .map(|_| nemesis.draw_pause().as_secs_f64())
-            .collect();
-        let mean = pauses.iter().sum::<f64>() / pauses.len() as f64;
-        assert!(
-            (1.95..2.05).contains(&mean),
-            "expected a mean pause of about 2 s, got {mean}"
-        );
-        assert!(pauses.iter().all(|pause| (1.0..3.0).contains(pause)));
+    fn only_test_has_jepsens_range_of_pauses() {
+        for (command, expected) in [
+            ("test -w broadcast", [0.0, 1.0, 2.0]),
+            ("test -w broadcast --nemesis-kind one", [0.0, 1.0, 2.0]),
+            ("workload broadcast", [0.5, 1.0, 1.5]),
+            ("partition", [0.5, 1.0, 1.5]),
+        ] {
+            let line = format!("{command} --nemesis partition --nemesis-interval 1");
+            let mut nemesis = crate::cli::run_options(&line).create_nemesis(1);
+            let mut pauses: Vec<Duration> = (0..10_000).map(|_| nemesis.draw_pause()).collect();
+            pauses.sort();
+
+            let round = |pause: Duration| (pause.as_secs_f64() * 10.0).round() / 10.0;
+            let found = [pauses[0], pauses[5000], pauses[9999]].map(round);
+            assert_eq!(
+                found, expected,
+                "the minimum, median and maximum in {command}"
+            );
+        }
     }
 
     #[test]
