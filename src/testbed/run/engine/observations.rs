@@ -98,9 +98,7 @@ impl Engine<'_> {
     ) -> Vec<u8> {
         let observer = self.clients.observer_of(node).to_string();
         cluster::line(&observer, &self.node_ids[node], |body| {
-            body.word("type", kind);
-            body.int("msg_id", msg_id);
-            fields(body);
+            cluster::write_request(body, kind, msg_id, fields);
         })
     }
 

@@ -250,9 +250,7 @@ impl Engine<'_> {
 
     pub(super) fn encode_request(&self, id: RequestId, node: usize, request: &Request) -> Vec<u8> {
         cluster::line(&id.address.to_string(), &self.node_ids[node], |body| {
-            body.word("type", request.kind());
-            body.int("msg_id", id.msg_id);
-            match request {
+            cluster::write_request(body, request.kind(), id.msg_id, |body| match request {
                 Request::Init => cluster::write_names(body, node, &self.node_ids),
                 Request::Topology => self.write_topology(body),
                 Request::Operation(operation) | Request::Extra(operation) => {
@@ -260,7 +258,7 @@ impl Engine<'_> {
                 }
                 Request::FollowUp { follow_up, .. } => write_fields(&follow_up.fields, body),
                 Request::Stats => {}
-            }
+            });
         })
     }
 

@@ -327,14 +327,14 @@ impl Clients {
         self.requests += 1;
         let node = cluster::name(client % self.groups.len());
         cluster::line(&format!("c{client}"), &node, |body| {
-            body.word("type", request.kind.name());
-            body.int("msg_id", self.requests);
-            for (name, value) in &request.fields {
-                match value.as_int().and_then(|int| self.substitutes.text(int)) {
-                    Some(text) => body.field(name).extend_from_slice(text.as_bytes()),
-                    None => body.value(name, value),
+            cluster::write_request(body, request.kind.name(), self.requests, |body| {
+                for (name, value) in &request.fields {
+                    match value.as_int().and_then(|int| self.substitutes.text(int)) {
+                        Some(text) => body.field(name).extend_from_slice(text.as_bytes()),
+                        None => body.value(name, value),
+                    }
                 }
-            }
+            });
         })
     }
 
