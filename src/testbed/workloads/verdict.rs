@@ -72,7 +72,7 @@ pub struct Verdict {
     pub problems: Problems,
     /// Checks that hit a limit and gave up, one sentence each. Any entry makes the run invalid.
     pub undecided: Vec<String>,
-    /// For each `echo` that did not come back, what was sent and what the client got.
+    /// For the first echoes that did not come back, what was sent and what the client got.
     pub wrong_echoes: Vec<[Json<'static>; 2]>,
     /// Only set for counters.
     pub sums: Option<PossibleSums>,

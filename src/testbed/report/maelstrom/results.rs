@@ -206,14 +206,17 @@ fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
     let from_history = statistics.results(&result.verdict);
 
     let mut pairs = match result.options.workload {
-        // The checkers for echoes and counters always have an `:errors` key.
+        // The checkers for echoes and counters always have an `:errors` key. Maelstrom lists the
+        // wrong replies there. Without any, our own reasons take their place.
+        Name::Echo if result.verdict.wrong_echoes.is_empty() => {
+            return Edn::map([valid, (":errors", errors)]);
+        }
         Name::Echo => {
             let wrong = result.verdict.wrong_echoes.iter().map(describe_wrong_echo);
             return Edn::map([valid, (":errors", Edn::list(wrong))]);
         }
         Name::GCounter | Name::PnCounter => {
             let errors = if has_errors { errors } else { Edn::word("nil") };
-            // Maelstrom lists the wrong final reads. Without any, our own reasons take their place.
             let wrong_reads = from_history.into_iter().next();
             let mut pairs = vec![valid, wrong_reads.unwrap_or((":errors", errors))];
             pairs.extend(result.verdict.sums.iter().flat_map(sums));
@@ -398,6 +401,13 @@ mod tests {
         let expected = "{:valid? false, :anomaly-types (:G1b :internal), :anomalies \
                         {:G1b [\"T3 read too early\"], :internal [\"T5 read f(x)\"]}";
         results.assert_starts_with(expected);
+    }
+
+    #[test]
+    fn an_echo_run_without_a_wrong_echo_lists_its_other_problems() {
+        let entry = |problems| workload_entry(Name::Echo, problems).line();
+        assert_eq!(entry(&[]), "{:valid? true, :errors ()}");
+        assert_eq!(entry(&["why"]), r#"{:valid? false, :errors ("why")}"#);
     }
 
     #[test]

@@ -13,6 +13,9 @@ use crate::workloads::{
     AnomalyKind, Contradiction, Kind, Load, Operation, Problems, Profile, Verdict,
 };
 
+/// How many wrong echoes are kept for `results.edn`.
+const MAX_WRONG: usize = 100;
+
 #[derive(Debug, Default)]
 pub struct Echo {
     /// The [`Verdict::wrong_echoes`].
@@ -21,7 +24,18 @@ pub struct Echo {
 }
 
 impl Echo {
-    fn report(&mut self, kind: AnomalyKind, echo: &Operation, text: String) {
+    /// Notes that the client got `received` for `echo`. Of a long reply, only a quotation is kept.
+    fn report(&mut self, kind: AnomalyKind, echo: &Operation, received: &Json<'_>, text: String) {
+        if self.wrong.len() < MAX_WRONG {
+            let quoted = abridge(received);
+            let received = if quoted == received.to_string() {
+                received.to_static()
+            } else {
+                Json::String(quoted.into())
+            };
+            self.wrong.push([echo.field("echo").clone(), received]);
+        }
+
         self.problems.add_contradiction(Contradiction {
             item: None,
             kind,
@@ -53,22 +67,20 @@ impl Load for Echo {
         };
         let (node, sent) = (&operation.node, operation.field("echo"));
         if reply != sent {
-            self.wrong.push([sent, body].map(Json::to_static));
             let reply = abridge(reply);
             let text = format!("{node} replied to the echo of {sent} with {reply}");
-            self.report(AnomalyKind::WrongEcho, operation, text);
+            self.report(AnomalyKind::WrongEcho, operation, body, text);
         }
         Ok(())
     }
 
     fn handle_rejection(&mut self, operation: &Operation, code: i64) {
         let sent = operation.field("echo");
-        // In Maelstrom, an operation that fails keeps its own value.
-        self.wrong.push([sent, sent].map(Json::to_static));
         let text = format!(
             "the echo of {sent} failed with definite error {code}, but every echo must succeed"
         );
-        self.report(AnomalyKind::RejectedEcho, operation, text);
+        // In Maelstrom, an operation that fails keeps its own value.
+        self.report(AnomalyKind::RejectedEcho, operation, sent, text);
     }
 
     fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
@@ -114,6 +126,21 @@ mod tests {
         }
         let expected = r#"n0 replied to the echo of "hello" with ["hello"]"#;
         load.verdict().assert_breaks(Rule::Maelstrom, expected);
+    }
+
+    #[test]
+    fn wrong_echoes_are_bounded_in_number_and_size() {
+        let mut load = Echo::default();
+        let huge = format!(r#"{{"echo":{:?}}}"#, [7; 1000]);
+        reply(&mut load, r#"{"echo":7}"#).unwrap();
+        for _ in 0..2 * MAX_WRONG {
+            reply(&mut load, &huge).unwrap();
+        }
+
+        let wrong = load.verdict().wrong_echoes;
+        assert_eq!(wrong.len(), MAX_WRONG);
+        assert_eq!(wrong[0][1], json(r#"{"echo":7}"#));
+        assert!(wrong[1][1].to_string().len() < 200);
     }
 
     #[test]
