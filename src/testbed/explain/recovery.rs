@@ -25,7 +25,7 @@ pub fn time_faults(result: &mut RunResult, values: &Values<'_>) {
         if let Some(end) = result.counts.faults[index].end
             && !result.counts.has_kill_by(end)
         {
-            let required = everywhere.iter().filter(|(at, _)| *at <= end);
+            let required = everywhere.iter().filter(|(at, _)| *at < end);
             let last = required.map(|(_, held)| *held).max();
             result.counts.faults[index].recovery = time_recovery(result, end, last);
         }
@@ -37,7 +37,7 @@ pub fn time_faults(result: &mut RunResult, values: &Values<'_>) {
 }
 
 /// The recovery from a fault that ended at `end`. `last` is when the last node got the last of the
-/// values accepted by then, if there were any.
+/// values accepted before then, if there were any.
 fn time_recovery(result: &RunResult, end: Instant, last: Option<Held>) -> Recovery {
     let mut faults = result.counts.faults.iter();
     let next_fault = faults.find(|it| it.end.is_none_or(|other| other > end));
@@ -104,10 +104,14 @@ mod tests {
     use crate::workloads::Verdict;
     use crate::world::nemesis::FaultType;
 
-    /// Times a partition from 0 to 9 s, which leaves n0 and n1 connected. n0 accepts ten values just
-    /// after it begins, and the value 60 at 3 s. That reaches n1 at `arrivals`, and n1's reads lack it
-    /// at `misses`. All times are in milliseconds.
     fn time(arrivals: &[u64], misses: &[u64]) -> Fault {
+        time_until(9000, arrivals, misses)
+    }
+
+    /// Times a partition from 0 to `end`, which leaves n0 and n1 connected. n0 accepts ten values
+    /// just after it begins, and the value 60 at 3 s. That reaches n1 at `arrivals`, and n1's reads
+    /// lack it at `misses`. All times are in milliseconds.
+    fn time_until(end: u64, arrivals: &[u64], misses: &[u64]) -> Fault {
         let mut sample = Sample::new(&["n0", "n1"]);
         for value in 50..=60 {
             let (at, arrivals) = if value < 60 {
@@ -135,7 +139,7 @@ mod tests {
                 shape: None,
                 components: vec![[0, 1].into()],
                 start: Instant::ZERO,
-                end: Some(Instant::from_millis(9000)),
+                end: Some(Instant::from_millis(end)),
                 recovery: Recovery::Unknown,
                 accepted: 0,
                 spread_times: Vec::new(),
@@ -169,9 +173,19 @@ mod tests {
     }
 
     #[test]
+    fn a_read_that_races_with_the_only_arrival_ends_the_recovery() {
+        assert_eq!(time(&[9250], &[9300]).recovery, took(300));
+    }
+
+    #[test]
     fn a_value_that_came_in_no_known_message_is_not_timed() {
-        for fault in [time(&[], &[]), time(&[9250], &[9300])] {
-            assert_eq!((fault.recovery, fault.accepted), (Recovery::Unknown, 0));
-        }
+        let fault = time(&[], &[9300]);
+        assert_eq!((fault.recovery, fault.accepted), (Recovery::Unknown, 0));
+    }
+
+    #[test]
+    fn a_value_accepted_as_the_fault_ends_is_not_waited_for() {
+        assert_eq!(time_until(3000, &[3400], &[]).recovery, took(0));
+        assert_eq!(time_until(3001, &[3400], &[]).recovery, took(399));
     }
 }

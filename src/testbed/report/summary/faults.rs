@@ -71,6 +71,15 @@ impl ExplainedRun {
         if let Some(note) = self.describe_interruptions() {
             text += &layout.sentence(note);
         }
+        if has_recoveries
+            && self
+                .counts
+                .faults
+                .iter()
+                .any(|it| it.recovery == Recovery::Unknown)
+        {
+            text += &layout.sentence("-: the messages do not show when every node had the values");
+        }
         if has_spread {
             text += &layout.sentence(&format!(
                 "reached: of the values sent from {} s after its start to {} s before its end, how \

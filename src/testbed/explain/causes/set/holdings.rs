@@ -1,9 +1,9 @@
 //! Finds out since when each node has held each value, without asking the node.
 //!
-//! A node holds a value from the arrival of a message that carries it. The reads keep that honest:
-//! an arrival does not count if a later read there lacks the value, and a read that returns the
-//! value before any arrival shows only that it came in some other way. A value is followed at a node
-//! until that node is killed.
+//! A node holds a value from the arrival of a message that carries it. The reads keep that honest.
+//! If one lacks the value after it has arrived, the next arrival counts, or else the last such read,
+//! as in Maelstrom's stable latency. A read that returns the value before any arrival shows only
+//! that it came in some other way. A value is followed at a node until that node is killed.
 
 use hubcast::time::Instant;
 
@@ -98,23 +98,26 @@ impl Values<'_> {
         let deliveries = carriers.filter_map(|index| self.run.messages[index].delivery());
 
         let mut arrivals: Vec<Option<Mark>> = vec![None; reads.len()];
+        let mut was_missed = vec![false; reads.len()];
         for (node, at) in deliveries.chain(from_client) {
-            if at > reads[node].lacked_at[item] && arrivals[node].is_none_or(|first| at < first) {
+            if at <= reads[node].lacked_at[item] {
+                was_missed[node] = true;
+            } else if arrivals[node].is_none_or(|first| at < first) {
                 arrivals[node] = Some(at);
             }
         }
 
         let number = self.items[item].number;
-        let nodes = reads.iter().zip(arrivals);
-        nodes
-            .map(|(reads, arrival)| reads.confirm(item, number, arrival))
+        (0..reads.len())
+            .map(|node| reads[node].confirm(item, number, arrivals[node], was_missed[node]))
             .collect()
     }
 }
 
 impl NodeReads<'_> {
     /// Compares a value's `arrival` with the first of the reads that no longer lack it.
-    fn confirm(&self, item: usize, number: i64, arrival: Option<Mark>) -> Held {
+    /// `was_missed` says whether a read lacked it after an earlier arrival.
+    fn confirm(&self, item: usize, number: i64, arrival: Option<Mark>, was_missed: bool) -> Held {
         let next = self
             .all
             .partition_point(|read| read.begun <= self.lacked_at[item]);
@@ -126,6 +129,10 @@ impl NodeReads<'_> {
         let returned = read.map(|read| read.ended);
 
         match arrival.into_iter().chain(returned).min() {
+            Some(first) if was_missed && arrival != Some(first) => Held::Since {
+                time: self.lacked_at[item].time,
+                is_exact: true,
+            },
             Some(first) => Held::Since {
                 time: first.time,
                 is_exact: arrival == Some(first),
