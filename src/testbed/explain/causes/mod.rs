@@ -456,7 +456,8 @@ impl Cause {
 impl std::fmt::Display for Cause {
     /// Says what went wrong, how many items were affected, and why.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        if self.rule().is_some() || self.is_about_input() {
+        let has_title = self.why.starts_with(&format!("{} ", self.title));
+        if has_title || self.rule().is_some() || self.is_about_input() {
             write!(f, "{}.", self.headline())
         } else {
             write!(f, "{}{}: {}", self.title, self.others, self.why)

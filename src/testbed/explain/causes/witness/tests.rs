@@ -61,7 +61,10 @@ fn a_wrong_read_is_named_once_and_not_before_other_messages() {
     assert_eq!(explanation.word.as_deref(), Some("2"));
     assert_eq!(explanation.timeline().rows, explanation.sentences);
     assert_eq!(explanation.title, "n0's final read");
-    assert!(explanation.conclusion.starts_with(&explanation.title));
+
+    let title = explanation.title.clone();
+    let cause = crate::explain::causes::Cause::new(explanation, "").to_string();
+    assert_eq!(cause.matches(&title).count(), 1, "in {cause}");
 }
 
 /// Explains a run in which n1 copies two of n0's sums, and then restores an older one.

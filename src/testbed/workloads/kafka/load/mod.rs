@@ -124,7 +124,7 @@ fn describe_malformed_poll(body: &Json<'_>) -> String {
             "returned {} in a poll instead of an [offset, message] pair",
             clip(&entry.to_string())
         ),
-        None => "replied to a poll without valid msgs (a list of pairs for each key)".into(),
+        None => "replied to a poll without valid msgs (an object with a list for each key)".into(),
     }
 }
 
@@ -241,11 +241,10 @@ impl Kafka {
 
     fn handle_assign_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
         let Some(listed) = body.get("offsets").and_then(read_offsets) else {
-            return Err(
-                "replied to list_committed_offsets without valid offsets (an integer for each \
-                 key)"
-                    .into(),
-            );
+            let expected = "valid offsets (an object with an integer for each key)";
+            return Err(format!(
+                "replied to list_committed_offsets without {expected}"
+            ));
         };
         let names = operation.field("keys").as_array().unwrap_or_default();
         let keys: Vec<i64> = names.iter().filter_map(read_key).collect();
