@@ -3,12 +3,11 @@
 use std::cmp::Reverse;
 use std::path::PathBuf;
 
-use hubcast::message::clip;
-
 use super::ExplainedRun;
 use crate::nodes::diagnosis::{Diagnosis, Excerpt, is_fatal};
 use crate::nodes::log_path;
 use crate::recording::reader::{Party, Recorded};
+use crate::support::words::abridge;
 
 /// How many bytes of all logs together are searched for lines to quote.
 const MAX_SEARCHED: u64 = 32 << 20;
@@ -95,6 +94,6 @@ fn quote_message_before_crash(
     let last = received
         .filter(|it| it.arrived.is_some_and(|at| at.time <= logged))
         .max_by_key(|it| it.arrived)?;
-    let body = clip(&last.body.load().to_string());
+    let body = abridge(last.body.load());
     Some(format!("{body} from {}", run.name(last.src)))
 }

@@ -7,6 +7,9 @@ use hubcast::time::Instant;
 /// The maximum number of values listed in a problem. The rest are only counted.
 pub const MAX_NAMED: usize = 5;
 
+/// The maximum length of a quotation, in characters: two lines of a terminal.
+pub const MAX_QUOTED: usize = 160;
+
 /// Joins the items, with `separator` between them.
 pub fn join(items: impl IntoIterator<Item = impl ToString>, separator: &str) -> String {
     let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
@@ -118,18 +121,24 @@ pub fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     format!("{} and {last}", named.join(", "))
 }
 
-/// Cuts off text that is longer than `length` characters.
+/// Fits a node's text into one line of at most `length` characters, by escaping its line breaks and
+/// leaving out its middle. The end stays, since it often has the error or the closing bracket.
 pub fn shorten_to(text: &str, length: usize) -> String {
-    match text.char_indices().nth(length) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text.to_owned(),
+    const GAP: &str = "...";
+    let text = text.replace('\n', "\\n");
+    let count = text.chars().count();
+    if count <= length {
+        return text;
     }
+
+    let head: String = text.chars().take(length * 2 / 3).collect();
+    let tail: String = text.chars().skip(count + GAP.len() - length / 3).collect();
+    format!("{head}{GAP}{tail}")
 }
 
-/// The start of something that a node has sent. It takes about a line, since one sentence may quote
-/// several such things.
+/// [Shortens](shorten_to) something that a node has sent or logged, to quote it in a sentence.
 pub fn abridge(sent: impl ToString) -> String {
-    shorten_to(&sent.to_string(), 100)
+    shorten_to(&sent.to_string(), MAX_QUOTED)
 }
 
 #[cfg(test)]
@@ -144,6 +153,13 @@ mod tests {
         for word in ["read_ok", "unique_id", "user_gossip", ""] {
             assert_eq!(article(word), "a", "before {word}");
         }
+    }
+
+    #[test]
+    fn a_quotation_is_one_line_and_keeps_both_ends() {
+        assert_eq!(abridge("a\nb"), r"a\nb");
+        assert_eq!(shorten_to("[äbcdefghijklm]", 15), "[äbcdefghijklm]");
+        assert_eq!(shorten_to("[äbcdefghijklmn]", 15), "[äbcdefghi...n]");
     }
 
     #[test]

@@ -3,12 +3,11 @@
 use std::path::Path;
 use std::process::ExitStatus;
 
-use hubcast::message::clip;
-
 use super::{rejected, unread};
 use crate::nodes::diagnosis::{Diagnosis, ProcessState};
 use crate::run::options::Options;
 use crate::support::failure::Failure;
+use crate::support::words::abridge;
 
 /// The error if Maelstrom rejects the `kill` or `pause` nemesis.
 const NEMESIS_REJECTED: &str = "this version of Maelstrom can only inject partitions. `crash` and \
@@ -67,7 +66,7 @@ fn describe_fatal_error(log: &str, ending: &str) -> String {
         text += "\nfrom its output:";
     }
     for line in quoted {
-        text += &format!("\n  {}", clip(line));
+        text += &format!("\n  {}", abridge(line));
     }
     text
 }

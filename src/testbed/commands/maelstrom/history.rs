@@ -7,11 +7,11 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 
 use hubcast::json::Json;
-use hubcast::message::clip;
 
 use super::{edn, rejected};
 use crate::recording::event::text_of;
 use crate::run::options::Options;
+use crate::support::words::abridge;
 use crate::workloads::Profile;
 
 /// The findings in `history.edn`.
@@ -98,7 +98,7 @@ impl History {
         Some(if has_timed_out(operation) {
             "the first failure was a timeout".into()
         } else {
-            format!("the first error was {}", clip(&error.to_string()))
+            format!("the first error was {}", abridge(error))
         })
     }
 }

@@ -1,10 +1,10 @@
 //! Finds the replies that Maelstrom rejected (`check-body` in its client.clj), and says why.
 
 use hubcast::json::Json;
-use hubcast::message::clip;
 
 use super::edn;
 use crate::recording::event::text_of;
+use crate::support::words::abridge;
 use crate::workloads::Profile;
 
 /// Describes the rejected reply in a failed operation, if its exception holds one.
@@ -68,11 +68,11 @@ fn describe_fault(field: &str, error: Option<&str>) -> String {
         Some("missing-required-key") => "is missing",
         _ => "has the wrong type or value",
     };
-    format!("the field {} {fault}", clip(field))
+    format!("the field {} {fault}", abridge(field))
 }
 
 fn describe(body: &Json<'_>, faults: &[String]) -> String {
-    let mut text = format!("Maelstrom rejected the reply {}", clip(&body.to_string()));
+    let mut text = format!("Maelstrom rejected the reply {}", abridge(body));
     if !faults.is_empty() {
         text += &format!(", because {}", faults.join(" and "));
     }

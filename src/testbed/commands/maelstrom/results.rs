@@ -5,9 +5,9 @@ use crate::recording::event::array_of;
 use crate::run::engine::CLIENT_TIMEOUT;
 use crate::run::options::Options;
 use crate::run::result::{Counts, Finding, KindCounts, Quantiles, RunResult, Validity};
+use crate::support::words::abridge;
 use crate::workloads::{FindingKind, Kind, Profile, Role, Verdict};
 use hubcast::json::Json;
-use hubcast::message::clip;
 
 /// The keys in Maelstrom's `:workload` map that explain a failure.
 const REASONS: [&str; 9] = [
@@ -292,7 +292,7 @@ fn describe_workload(workload: &Json<'_>) -> String {
     let first_error = array_of(workload, "errors").first();
     if let Some(error) = first_error.and_then(EchoError::read) {
         let outcome = if error.is_wrong_reply() {
-            format!("got the reply {}", clip(&error.reply.to_string()))
+            format!("got the reply {}", abridge(error.reply))
         } else {
             "did not succeed".into()
         };
@@ -303,7 +303,7 @@ fn describe_workload(workload: &Json<'_>) -> String {
     let mut reasons = Vec::new();
     for name in REASONS {
         if let Some(value) = workload.get(name).filter(|value| !is_empty(value)) {
-            reasons.push(format!("{name} {}", clip(&value.to_string())));
+            reasons.push(format!("{name} {}", abridge(value)));
         }
     }
     if reasons.is_empty() {

@@ -10,11 +10,9 @@
 
 use std::collections::BTreeMap;
 
-use hubcast::message::clip;
-
 use crate::recording::event::client_number;
 use crate::run::result::Finding;
-use crate::support::words::{describe_cluster, name_some};
+use crate::support::words::{abridge, describe_cluster, name_some};
 use crate::workloads::FindingKind;
 
 /// Why Maelstrom stopped reading a node.
@@ -64,13 +62,13 @@ impl<'a> Reason<'a> {
                                     none had timed out: send each reply to its request's src"
                 .into(),
             Reason::UnknownDestination(name) => {
-                let (name, cluster) = (clip(name), describe_cluster(nodes));
+                let (name, cluster) = (abridge(name), describe_cluster(nodes));
                 format!(
                     "a message to the unknown name {name} (Invalid dest); this run has {cluster}"
                 )
             }
             Reason::MalformedLine => "a line on stdout that is not a message".into(),
-            Reason::Other(line) => format!("an error ({})", clip(line)),
+            Reason::Other(line) => format!("an error ({})", abridge(line)),
         }
     }
 }

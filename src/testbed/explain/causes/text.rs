@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use hubcast::message::clip;
 use hubcast::time::Instant;
 
 use super::Explanation;
@@ -16,7 +15,7 @@ use super::unanswered::Reason;
 use crate::nodes::diagnosis::{is_fatal, select_evidence};
 use crate::recording::reader::{Completion, LogLine, Operation, Recorded};
 use crate::support::terminal::{self, Style};
-use crate::support::words::{duration, list, plural, seconds, shorten_to};
+use crate::support::words::{abridge, duration, list, plural, seconds, shorten_to};
 
 /// The maximum number of lanes in a diagram.
 const MAX_LANES: usize = 9;
@@ -339,7 +338,7 @@ fn quote_error(line: &str) -> String {
         .strip_prefix("Exception in thread \"")
         .and_then(|rest| rest.split_once("\" "))
         .map_or(line, |(_, error)| error);
-    let error = clip(error.trim().trim_end_matches(':'));
+    let error = abridge(error.trim().trim_end_matches(':'));
 
     let stop = if error.ends_with(['.', '!', '?']) {
         ""

@@ -3,7 +3,6 @@
 use std::mem;
 use std::path::Path;
 
-use hubcast::message::clip;
 use hubcast::time::Instant;
 
 use super::process::{MAX_TURN, Stepper, TurnEnd};
@@ -11,7 +10,7 @@ use crate::nodes::NodeLog;
 use crate::nodes::diagnosis::{Diagnosis, ProcessState};
 use crate::nodes::sans_io::{FOR_REAL_TIME, Node};
 use crate::support::failure::Failure;
-use crate::support::words::plural;
+use crate::support::words::{abridge, plural};
 
 /// How many turns in a row a star may take with neither input nor a wait.
 const MAX_IDLE_TURNS: usize = 5;
@@ -158,7 +157,7 @@ impl Node for SteppedStar {
             return String::new();
         }
         let bytes = plural(self.partial.len(), "byte");
-        let text = clip(&String::from_utf8_lossy(&self.partial));
+        let text = abridge(String::from_utf8_lossy(&self.partial));
         format!("; it wrote {bytes} with no trailing newline: {text}")
     }
 

@@ -4,12 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use hubcast::message::clip;
-
 use super::echoes::{is_continuation, is_echo, may_continue};
 use super::join_lines;
 use super::vocabulary::{is_error_word, is_fatal, split_words};
 use crate::support::terminal::strip_controls;
+use crate::support::words::abridge;
 
 /// How many lines of one log entry are searched.
 const MAX_ENTRY: usize = 30;
@@ -101,7 +100,7 @@ impl Errors {
 
         let tally = self.tallies.entry(key).or_insert_with(|| Tally {
             count: 0,
-            example: clip(strip_controls(entry).trim()),
+            example: abridge(strip_controls(entry).trim()),
         });
         tally.count += 1;
     }

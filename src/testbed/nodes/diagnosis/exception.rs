@@ -4,9 +4,7 @@ use std::fmt;
 
 use super::vocabulary::has_any_word;
 use crate::support::terminal::strip_controls;
-
-/// How many characters of a message are quoted.
-const MAX_MESSAGE: usize = 140;
+use crate::support::words::abridge;
 
 /// Parts of the messages that a correct node logs on a faulty network, in lower case.
 const ROUTINE: [&str; 3] = ["timeout", "timed out", "rpc"];
@@ -50,12 +48,7 @@ impl Throw {
 
 impl fmt::Display for Throw {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = strip_controls(&self.text);
-        match text.char_indices().nth(MAX_MESSAGE) {
-            Some((end, _)) => write!(f, "{}...", &text[..end])?,
-            None => f.write_str(&text)?,
-        }
-
+        f.write_str(&abridge(strip_controls(&self.text)))?;
         match (&self.place, &self.function) {
             (Some(place), _) => write!(f, " (at {place})"),
             (None, Some(function)) => write!(f, " (in {function})"),

@@ -9,12 +9,11 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
-use hubcast::message::clip;
-
 use super::echoes::{is_complaint, is_continuation, is_echo};
 use super::vocabulary::{has_any_word, split_words};
 use super::{DUMP_HEADING, Diagnosis, join_lines};
 use crate::support::terminal::strip_controls;
+use crate::support::words::abridge;
 
 /// The most lines in an excerpt.
 const MAX_LINES: usize = 6;
@@ -121,7 +120,7 @@ fn group_entries(log: impl BufRead) -> Vec<Group> {
         match groups.get_mut(index) {
             Some(group) => group.count += 1,
             None => groups.push(Group {
-                lines: entry.iter().map(|line| clip(line)).collect(),
+                lines: entry.iter().map(abridge).collect(),
                 count: 1,
                 is_complaint: is_complaint(&text, ""),
                 is_crash: has_any_word(&text, CRASH),

@@ -22,9 +22,8 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use hubcast::message::clip;
-
 use crate::support::terminal::strip_controls;
+use crate::support::words::abridge;
 use echoes::{is_continuation, is_echo, remove_echoes};
 use errors::Errors;
 pub use exception::{Exception, Severity};
@@ -201,7 +200,7 @@ impl Diagnosis {
     /// The last copy of a message near the end of stderr, clipped.
     pub fn last_echo(&self) -> Option<String> {
         let text = strip_controls(&String::from_utf8_lossy(&self.tail));
-        text.lines().rfind(|line| is_echo(line)).map(clip)
+        text.lines().rfind(|line| is_echo(line)).map(abridge)
     }
 
     /// Describes the end of stderr, to be appended to a sentence about the process. If the process
@@ -256,7 +255,7 @@ impl Diagnosis {
 
         let mut entries = lines.chunk_by(|line, next| is_continuation(line, next));
         let last_entry = entries.next_back().unwrap_or_default();
-        format!("it last logged: {}", clip(&join_lines(last_entry)))
+        format!("it last logged: {}", abridge(join_lines(last_entry)))
     }
 
     /// The fatal error that `lines` start with: "fatal error: concurrent map writes (at
@@ -313,7 +312,7 @@ fn quotable_lines(text: &str) -> Vec<String> {
         .collect();
     remove_echoes(&lines, |line| line)
         .into_iter()
-        .map(|line| clip(line))
+        .map(abridge)
         .collect()
 }
 

@@ -8,11 +8,10 @@ use crate::recording::event::RunEvent;
 use crate::run::result::RunResult;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::ids;
-use crate::support::words::{MAX_NAMED, article, plural};
+use crate::support::words::{MAX_NAMED, abridge, article, plural};
 use crate::workloads::{Rule, Verdict};
 use crate::world::services::describe_key;
 use hubcast::json::Json;
-use hubcast::message::clip;
 
 /// The default limit of Go's `bufio.Scanner` and Python's `asyncio.StreamReader`, in bytes.
 const COMMON_LINE_LIMIT: usize = 64 << 10;
@@ -71,7 +70,7 @@ impl Engine<'_> {
             "{} stopped reading stdin and left {} unread, ending with {}",
             self.node_ids[node],
             plural(stop.unread, "message"),
-            clip(last_line.trim_end())
+            abridge(last_line.trim_end())
         ))
     }
 
@@ -168,7 +167,7 @@ impl Engine<'_> {
             && !has_stopped_reading
             && let Some(last_line) = &tracked.last_line
         {
-            let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
+            let quoted = abridge(String::from_utf8_lossy(last_line).trim_end());
             text += &format!("\nthe last message sent to it was {quoted}");
         }
 
@@ -212,13 +211,13 @@ impl Engine<'_> {
         // This is a reply, like n1's `gossip_ok`. Compare it with the type remembered for `dest`.
         let receiver = &mut self.faults.slots[dest];
         if receiver.last_type_without_id == request_kind && receiver.unrequested_reply.is_none() {
-            let kind = clip(kind);
+            let kind = abridge(kind);
             let explanation = format!(
                 "{} sent it {} `{kind}`, although {}'s `{}` had no msg_id and so expected no reply",
                 self.node_ids[src],
                 article(&kind),
                 self.node_ids[dest],
-                clip(request_kind)
+                abridge(request_kind)
             );
             receiver.unrequested_reply = Some(UnrequestedReply { kind, explanation });
         }

@@ -14,16 +14,13 @@ use crate::recording::event::{RunEvent, Trigger};
 use crate::run::options::Job;
 use crate::run::result::Finding;
 use crate::support::failure::{Failure, FailureKind};
-use crate::support::words::seconds;
+use crate::support::words::{MAX_QUOTED, abridge, seconds};
 use hubcast::json::{Json, JsonError, JsonErrorKind};
-use hubcast::message::{clip, likely_cause};
+use hubcast::message::likely_cause;
 use hubcast::time::Instant;
 
 /// The nesting limit of Maelstrom's JSON parser.
 const MAX_DEPTH: usize = 1000;
-
-/// How many bytes of a malformed line are quoted.
-const MAX_QUOTED: usize = 200;
 
 /// Earlier output that affects how a node's next line is read.
 #[derive(Debug, Default)]
@@ -38,18 +35,13 @@ pub struct Outputs {
 
 /// A line as text. A long one keeps its start, and the place of its JSON error or else its end.
 fn quote(line: &[u8]) -> String {
+    let line = line.trim_ascii_end();
     let error = Json::parse_nested(line, MAX_DEPTH).err();
-    let place = error.map_or(line.len(), |error| error.at + MAX_QUOTED / 4);
+    let place = error.map_or(line.len(), |error| error.at + MAX_QUOTED / 8);
     let end = place.max(MAX_QUOTED).min(line.len());
 
-    let mut shown = line[..end].to_vec();
-    if end > MAX_QUOTED {
-        shown.splice(MAX_QUOTED / 2..end - MAX_QUOTED / 2, *b" ... ");
-    }
-    if end < line.len() {
-        shown.extend(b" ...");
-    }
-    String::from_utf8_lossy(&shown).into_owned()
+    let rest = if end < line.len() { "..." } else { "" };
+    abridge(String::from_utf8_lossy(&line[..end])) + rest
 }
 
 /// Builds the failure for a malformed line, quoting it on a separate line.
@@ -61,8 +53,8 @@ pub fn malformed(node: usize, what: &str, line: &[u8]) -> Failure {
 pub fn invalid_line(node: usize, problem: &str, line: &[u8]) -> Failure {
     let quoted = quote(line);
     let mut text = problem.to_owned();
-    if !quoted.trim().is_empty() {
-        text += &format!("\nthe line was: {}", quoted.trim_end());
+    if !quoted.is_empty() {
+        text += &format!("\nthe line was: {quoted}");
     }
     Failure::of(node, text).with_kind(FailureKind::MalformedLine)
 }
@@ -194,7 +186,7 @@ impl Engine<'_> {
         }
 
         let name = &self.node_ids[src];
-        let text = clip(&String::from_utf8_lossy(rest));
+        let text = abridge(String::from_utf8_lossy(rest));
         if rest.starts_with(b"{") {
             self.outputs.with_joined_lines.insert(src);
             self.counts.problems.add_unusable_reply(format!(
@@ -214,7 +206,7 @@ fn check_envelope(src: usize, line: &[u8], json: &Json<'_>) -> Result<(), Failur
     let is_known = |key: &str| ["id", "src", "dest", "body"].contains(&key);
     let members = json.as_object().unwrap_or_default();
     if let Some((key, _)) = members.iter().find(|(key, _)| !is_known(key)) {
-        let key = clip(key);
+        let key = abridge(key);
         let what = format!("it has the key {key}, but only id, src, dest and body are allowed");
         return Err(malformed(src, &what, line));
     }

@@ -16,7 +16,6 @@ use crate::support::ids;
 use crate::support::words::abridge;
 use crate::workloads::{FindingKind, Rule};
 use hubcast::json::Json;
-use hubcast::message::clip;
 use hubcast::time::Instant;
 
 /// A reply that would have completed a request, had it gone to the right client.
@@ -117,7 +116,7 @@ impl Engine<'_> {
             Some(Json::Int(msg_id)) => return Some(*msg_id),
             None => {
                 let why = "which has no in_reply_to, so the client cannot match it to a request";
-                let text = format!("{name} sent {address} {}, {why}", clip(&body.to_string()));
+                let text = format!("{name} sent {address} {}, {why}", abridge(body));
                 self.note_unmatched_reply(client, text);
             }
             Some(other) => {
@@ -225,7 +224,7 @@ impl Engine<'_> {
                 )
             }
             (None, kind) => {
-                let kind = clip(kind);
+                let kind = abridge(kind);
                 format!("sent its {kind} to {dest}, which had closed after its init_ok")
             }
         };

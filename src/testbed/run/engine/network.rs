@@ -18,11 +18,10 @@ use crate::nodes::cluster;
 use crate::recording::event::RunEvent;
 use crate::support::failure::Failure;
 use crate::support::ids;
-use crate::support::words::describe_cluster;
+use crate::support::words::{abridge, describe_cluster};
 use crate::world::network::DropReason;
 use crate::world::services;
 use hubcast::json::Json;
-use hubcast::message::clip;
 use hubcast::time::Instant;
 
 /// The servers that a message travels between.
@@ -100,7 +99,7 @@ impl Engine<'_> {
             names += &format!(" and the services {}", services::NAMES.join(", "));
         }
 
-        let dest = clip(dest);
+        let dest = abridge(dest);
         format!("sent a message to {dest:?}, which does not exist: this run has {names}")
     }
 

@@ -14,7 +14,7 @@ use crate::support::words::{abridge, article};
 use crate::workloads::errors::find_error;
 use crate::workloads::{FindingKind, Operation, Rule, entry};
 use hubcast::json::Json;
-use hubcast::message::clip;
+use hubcast::message;
 use hubcast::time::Instant;
 
 impl Engine<'_> {
@@ -244,7 +244,7 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         let node = &operation.node;
-        let body = clip(&body.to_string());
+        let body = abridge(body);
         let text = format!("{node} {why}: {body}; Maelstrom rejects this reply");
 
         let counts = self.counts.of(operation.kind);
@@ -296,7 +296,7 @@ impl Engine<'_> {
                 line.int("code", code);
             }
             if let Some(text) = body.get("text").and_then(Json::as_str) {
-                line.text("text", &clip(text));
+                line.text("text", &message::clip(text));
             }
         })
     }
@@ -330,7 +330,7 @@ impl Engine<'_> {
 }
 
 fn describe_error(node: &str, body: &Json<'_>) -> String {
-    format!("{node} replied with {}", clip(&body.to_string()))
+    format!("{node} replied with {}", abridge(body))
 }
 
 pub(super) fn type_of<'a>(body: &'a Json<'_>) -> Option<&'a str> {
@@ -350,7 +350,7 @@ fn check_topology_ok(node: usize, body: &Json<'_>) -> Result<(), Failure> {
     };
     let text = format!(
         "{why}: {}; Maelstrom rejects this and aborts the run",
-        clip(&body.to_string())
+        abridge(body)
     );
     Err(Failure::of(node, text))
 }
@@ -420,7 +420,7 @@ pub(super) fn unexpected(body: &Json<'_>, kind: &str) -> String {
     };
     format!(
         "replied with {}{without_type} where {kind}_ok was expected{}",
-        clip(&body.to_string()),
+        abridge(body),
         describe_repeat(body)
     )
 }

@@ -8,6 +8,7 @@ use hubcast::json::Json;
 
 use super::Focus;
 use crate::recording::reader::content;
+use crate::support::words::shorten_to;
 
 /// Values longer than this many characters are shortened.
 const MAX_VALUE: usize = 56;
@@ -73,13 +74,7 @@ pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
 
 /// Shortens a node-supplied name, such as a message type.
 pub fn clip(text: &str) -> String {
-    let length = text.chars().count();
-    if length <= MAX_VALUE {
-        return text.into();
-    }
-    let head: String = text.chars().take(MAX_VALUE * 2 / 3).collect();
-    let tail: String = text.chars().skip(length + 3 - MAX_VALUE / 3).collect();
-    format!("{head}...{tail}")
+    shorten_to(text, MAX_VALUE)
 }
 
 /// Shortens a long value, omitting only whole elements, so that its brackets still match.
@@ -122,7 +117,7 @@ fn shorten_object(members: &[(Cow<'_, str>, Json<'_>)], focus: &Focus<'_>, depth
 
     let parts = join(members.len(), kept, |at| {
         let (name, value) = &members[at];
-        format!("\"{name}\":{}", shorten(value, focus, depth - 1))
+        format!("\"{}\":{}", clip(name), shorten(value, focus, depth - 1))
     });
     format!("{{{parts}}}")
 }

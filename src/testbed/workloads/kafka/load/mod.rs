@@ -33,9 +33,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hubcast::json::{Json, Object};
-use hubcast::message::clip;
 
 use crate::support::rng::Rng;
+use crate::support::words::abridge;
 use crate::workloads::kafka::checker::{BEFORE_FIRST_OFFSET, Entries, KafkaChecker, Offsets};
 use crate::workloads::keys::Pool;
 use crate::workloads::{
@@ -122,7 +122,7 @@ fn describe_malformed_poll(body: &Json<'_>) -> String {
     match find_malformed_entry(body) {
         Some(entry) => format!(
             "returned {} in a poll instead of an [offset, message] pair",
-            clip(&entry.to_string())
+            abridge(entry)
         ),
         None => "replied to a poll without valid msgs (an object with a list for each key)".into(),
     }
