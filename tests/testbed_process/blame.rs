@@ -26,14 +26,12 @@ fn place(comment: &str) -> String {
     format!("at stuck.go:{}", index.unwrap() + 1)
 }
 
-/// Runs a command that must fail and name these waits, but no idle loop.
+/// Runs a command that must fail and name these waits.
 fn expect_waits(name: &str, args: &str, waits: &[(&str, &str)]) -> String {
     let stdout = run(1, name, args).stdout;
     for (reason, comment) in waits {
-        let clauses = stdout.replace(", ", "\n");
-        clauses.assert_contains(&format!(" in {reason} {}\n", place(comment)));
+        stdout.assert_contains(&format!(" in {reason} {}\n", place(comment)));
     }
-    stdout.assert_lacks(&place("idle"));
     // The goroutines take the place of the message rows.
     stdout.assert_lacks(" -> ");
     stdout

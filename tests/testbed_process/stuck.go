@@ -51,7 +51,7 @@ func broadcast(bug string, value any) {
 func gossip(bug string) {
 	ticker := time.NewTicker(20 * time.Millisecond)
 	for {
-		<-ticker.C // idle
+		<-ticker.C
 		if bug == "stuck-gossip" {
 			peersLock.Lock() // never unlocked
 		}

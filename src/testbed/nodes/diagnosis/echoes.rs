@@ -44,7 +44,8 @@ fn is_open(line: &str) -> bool {
     line.ends_with(OPENERS) || line.ends_with(',')
 }
 
-fn is_indented(line: &str) -> bool {
+/// Whether a line starts with a space or a tab, as the frames of most stack traces do.
+pub fn is_indented(line: &str) -> bool {
     line.starts_with([' ', '\t'])
 }
 

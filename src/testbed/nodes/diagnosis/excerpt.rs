@@ -10,7 +10,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use super::echoes::{is_complaint, is_continuation, is_echo};
-use super::vocabulary::{has_any_word, split_words};
+use super::vocabulary::{has_any_word, shape_of};
 use super::{DUMP_HEADING, Diagnosis, join_lines};
 use crate::support::terminal::strip_controls;
 use crate::support::words::abridge;
@@ -114,9 +114,7 @@ fn group_entries(log: impl BufRead) -> Vec<Group> {
             continue;
         }
 
-        let is_id = |word: &&str| word.chars().all(|c| c.is_ascii_hexdigit());
-        let words: String = split_words(&text).filter(|word| !is_id(word)).collect();
-        let index = *indices.entry(words).or_insert(groups.len());
+        let index = *indices.entry(shape_of(&text)).or_insert(groups.len());
         match groups.get_mut(index) {
             Some(group) => group.count += 1,
             None => groups.push(Group {
@@ -171,7 +169,8 @@ fn read_entries(log: impl BufRead) -> impl Iterator<Item = Vec<String>> {
     })
 }
 
-fn is_same_entry(line: &str, next: &str) -> bool {
+/// Whether `next` belongs to `line`, as the rest of a value, a detail or a stack trace.
+pub(super) fn is_same_entry(line: &str, next: &str) -> bool {
     let introduces_stack = next.ends_with(':') && has_any_word(next, STACK_HEADINGS);
     let is_detail = line.ends_with(':') || next.starts_with([' ', '\t']);
     is_continuation(line, next) || introduces_stack || is_detail

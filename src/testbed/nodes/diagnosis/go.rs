@@ -23,15 +23,12 @@ const DUMP_STARTS: [&str; 3] = ["SIGQUIT: ", "fatal error: ", "panic: "];
 /// How many different places are counted.
 const MAX_PLACES: usize = 1000;
 
-/// How many of the user's frames are kept of each stack.
-const MAX_FRAMES: usize = 10;
-
 /// A line in a source file.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Location {
-    pub path: String,
+    path: String,
     /// Counted from 1.
-    pub line: usize,
+    line: usize,
 }
 
 impl Location {
@@ -125,10 +122,18 @@ impl Frame {
         !is_library && !self.location.is_standard(&self.function)
     }
 
-    /// Whether it is a closure, a wrapper that the compiler has generated, or `main`.
-    fn is_wrapper(&self) -> bool {
-        let marks = [".func", "wrap", "main.main"];
-        marks.iter().any(|mark| self.function.contains(mark))
+    /// The function's name without its package's path, such as "Node.Send" or "log.Printf". `None`
+    /// for those that merely do the waiting.
+    fn library_name(&self) -> Option<String> {
+        let mut packages = ["runtime.", "sync.", "internal/", "time."].iter();
+        let is_primitive = packages.any(|it| self.function.starts_with(it));
+        if is_primitive || self.blocking_method().is_some() {
+            return None;
+        }
+
+        let name = self.function.rsplit('/').next()?;
+        let name = name.split_once("(*").map_or(name, |(_, method)| method);
+        Some(strip_controls(&name.replace(')', "")))
     }
 
     /// The function's short name if it is a method of `sync`, such as "Mutex.Lock", or Maelstrom's
@@ -150,12 +155,12 @@ struct Stack {
     is_main: bool,
     /// The line that names the function whose location comes next.
     function_line: String,
-    /// The frames in the user's own code.
-    frames: Vec<Location>,
-    /// The [blocking method](Frame::blocking_method) that the first of them called.
+    /// The innermost line of the user's own code.
+    location: Option<Location>,
+    /// The outermost [blocking method](Frame::blocking_method) that was called from there.
     callee: Option<String>,
-    /// How many named functions of the user's are on the stack.
-    depth: usize,
+    /// The [library's function](Frame::library_name) that this line called.
+    library_call: Option<String>,
     /// Whether Maelstrom's library is on the stack, for a request or for an RPC.
     has_request: bool,
     /// Whether it waits in a `range` over a channel.
@@ -192,33 +197,18 @@ impl Stack {
         self.has_request |= frame.is_in_maelstrom_library() && !self.is_main;
         self.is_range |= frame.function == "runtime.chanrecv2";
 
+        if self.location.is_some() {
+            return;
+        }
+
         if frame.is_own() {
-            self.add_own_frame(frame);
-            return;
-        }
-
-        // Outer frames overwrite inner ones, which leaves the method that the user called:
-        // `Mutex.Lock` rather than `Mutex.lockSlow`.
-        let is_called_by_user = self.frames.is_empty() && !frame.is_creator;
-        if is_called_by_user && let Some(method) = frame.blocking_method() {
-            self.callee = Some(method);
-        }
-    }
-
-    fn add_own_frame(&mut self, frame: Frame) {
-        if frame.is_creator {
-            // The `go` statement stands in if the goroutine runs none of the user's code.
-            if self.frames.is_empty() {
-                self.frames.push(frame.location);
-            }
-            return;
-        }
-
-        if !frame.is_wrapper() {
-            self.depth += 1;
-        }
-        if self.frames.len() < MAX_FRAMES {
-            self.frames.push(frame.location);
+            // This is the `go` statement if the goroutine runs none of the user's code.
+            self.location = Some(frame.location);
+        } else if !frame.is_creator {
+            // Outer frames overwrite inner ones, which leaves what the user called: `Mutex.Lock`
+            // rather than `Mutex.lockSlow`.
+            self.callee = frame.blocking_method().or(self.callee.take());
+            self.library_call = frame.library_name();
         }
     }
 
@@ -227,7 +217,7 @@ impl Stack {
             // This is how `main` waits for the other goroutines.
             Some("WaitGroup.Wait") if self.is_main => Suspicion::Idle,
             // Outside a request, this may be a worker that waits for its next job.
-            Some("Cond.Wait") if !self.has_request => Suspicion::MayHoldLock,
+            Some("Cond.Wait") if !self.has_request => Suspicion::MayBeLoop,
             Some(_) => Suspicion::Stuck,
             None => self.suspicion_by_reason(),
         }
@@ -239,17 +229,11 @@ impl Stack {
         let is_blocked = reason.starts_with("chan send") || reason.contains("nil chan");
         // Reasons such as "syscall" and "force gc (idle)" are left out: input and housekeeping.
         let may_hang = ["chan receive", "select", "sleep", "running", "runnable"].contains(&reason);
-        let is_receiving = reason == "chan receive";
-        let is_in_nested_call = self.depth > 1;
 
         if is_blocked || (may_hang && self.has_request) {
             Suspicion::Stuck
         } else if !may_hang || self.is_range {
             Suspicion::Idle
-        } else if is_receiving && !self.is_main {
-            Suspicion::MayAwaitReply
-        } else if is_receiving || is_in_nested_call {
-            Suspicion::MayHoldLock
         } else {
             Suspicion::MayBeLoop
         }
@@ -261,11 +245,7 @@ impl Stack {
 pub enum Suspicion {
     /// It waits for a lock or a full channel, or in the middle of a request.
     Stuck,
-    /// It receives without a timeout: its next job, or a reply that may never come.
-    MayAwaitReply,
-    /// It waits as an idle loop might, but it could be what stuck goroutines are waiting for.
-    MayHoldLock,
-    /// It waits at the top of its own function, as tickers and event loops do.
+    /// It waits as a ticker or an event loop does, but could also hold a lock.
     MayBeLoop,
     /// It waits for input.
     Idle,
@@ -274,19 +254,16 @@ pub enum Suspicion {
 /// A place where goroutines wait.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// The frames in the user's code, innermost first. Never empty.
-    pub frames: Vec<Location>,
+    /// The innermost line of the user's code.
+    pub location: Location,
     /// What they wait in, such as "chan send" or "Mutex.Lock".
     pub reason: String,
+    /// The library's function in which they do so, such as "Node.Send".
+    pub library_call: Option<String>,
     pub suspicion: Suspicion,
 }
 
 impl Place {
-    /// The innermost line of the user's code.
-    pub fn location(&self) -> &Location {
-        &self.frames[0]
-    }
-
     /// Whether the goroutines wait for a mutex.
     pub fn is_on_lock(&self) -> bool {
         self.reason.ends_with("Lock")
@@ -357,7 +334,7 @@ impl Goroutines {
 
         // After a crash, Go lists the goroutine that crashed first, as "running".
         if stack.heading == "running" {
-            self.crash_site = stack.frames.first().cloned();
+            self.crash_site.clone_from(&stack.location);
         }
         let frame = [&stack.function_line, line].map(abbreviate);
         DumpLine::OwnFrame(frame.join("\n"))
@@ -367,11 +344,14 @@ impl Goroutines {
     fn end_stack(&mut self) {
         let stack = self.current.take().unwrap_or_default();
         let suspicion = stack.suspicion();
-        if !stack.frames.is_empty() && self.places.len() < MAX_PLACES {
+        if let Some(location) = stack.location
+            && self.places.len() < MAX_PLACES
+        {
             let reason = strip_controls(&stack.callee.unwrap_or(stack.heading));
             let place = Place {
-                frames: stack.frames,
+                location,
                 reason,
+                library_call: stack.library_call,
                 suspicion,
             };
             *self.places.entry(place).or_default() += 1;
@@ -441,7 +421,7 @@ impl Races {
 
     /// Names both accesses and their lines; `None` if there was no report.
     pub fn describe(&self) -> Option<String> {
-        let describe = |stack: &Stack| match stack.frames.first() {
+        let describe = |stack: &Stack| match &stack.location {
             Some(location) => format!("{} at {location}", stack.heading),
             None => format!("{} in a library", stack.heading),
         };

@@ -4,13 +4,13 @@
 //! Stderr is read as it arrives, because the log on disk may lose its middle. Memory is bounded.
 //! The last lines are kept as the *tail*, from which the report on a failed node quotes.
 
+mod burst;
 mod echoes;
 mod errors;
 mod exception;
 mod excerpt;
 mod frames;
 mod go;
-mod go_source;
 mod go_waits;
 #[cfg(test)]
 mod tests;
@@ -18,12 +18,16 @@ mod traces;
 mod vocabulary;
 
 use std::borrow::Cow;
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use hubcast::time::Instant;
+
 use crate::support::terminal::strip_controls;
 use crate::support::words::abridge;
+use burst::{Burst, Line};
 use echoes::{is_continuation, is_echo, remove_echoes};
 use errors::Errors;
 pub use exception::{Exception, Severity};
@@ -32,9 +36,11 @@ use go::{DumpLine, Goroutines, Races};
 use traces::{Role, Traces};
 pub use vocabulary::is_fatal;
 
-/// How many trailing bytes of stderr to keep, and how many of any one line. A ten-line stack trace
-/// is 1 kB.
-const MAX_TAIL: usize = 16 << 10;
+/// How many bytes of one line are kept.
+const MAX_LINE: usize = 16 << 10;
+
+/// How many bytes of memory the tail may take. A sanitizer's report on C++ can have 40 kB.
+const MAX_TAIL: usize = 128 << 10;
 
 /// How many lines of stderr to quote for a failed node.
 const TAIL_LINES: usize = 10;
@@ -68,7 +74,11 @@ pub struct Diagnosis {
     /// How many bytes the node has written to its log.
     length: u64,
     /// The last complete lines, for quoting. Of a stack trace, only the user's frames are kept.
-    tail: Vec<u8>,
+    tail: VecDeque<Line>,
+    /// The size of the tail, in bytes.
+    tail_size: usize,
+    /// When the last chunk was written, if that is known.
+    now: Option<Instant>,
     /// The start of a line that has no newline yet.
     partial: Vec<u8>,
     errors: Errors,
@@ -81,7 +91,7 @@ impl Diagnosis {
     /// Reads a node's log. An unreadable one counts as empty.
     pub fn of_file(path: &Path) -> Diagnosis {
         let mut diagnosis = Diagnosis::default();
-        let mut chunk = vec![0; MAX_TAIL];
+        let mut chunk = vec![0; MAX_LINE];
         if let Ok(mut file) = File::open(path) {
             while let Ok(count @ 1..) = file.read(&mut chunk) {
                 diagnosis.read(&chunk[..count]);
@@ -90,13 +100,19 @@ impl Diagnosis {
         diagnosis
     }
 
-    /// Reads the next chunk of stderr.
+    /// Reads the next chunk of stderr, which was written at `now`.
+    pub fn read_at(&mut self, now: Instant, chunk: &[u8]) {
+        self.now = Some(now);
+        self.read(chunk);
+    }
+
+    /// Reads the next chunk of a stderr whose times are unknown.
     pub fn read(&mut self, chunk: &[u8]) {
         self.length += chunk.len() as u64;
 
         let mut line = std::mem::take(&mut self.partial);
         for part in chunk.split_inclusive(|&byte| byte == b'\n') {
-            let room = MAX_TAIL - line.len();
+            let room = MAX_LINE - line.len();
             line.extend_from_slice(&part[..part.len().min(room)]);
             if part.ends_with(b"\n") {
                 self.read_line(line.trim_ascii_end());
@@ -135,15 +151,21 @@ impl Diagnosis {
         }
     }
 
-    fn add_to_tail(&mut self, line: &[u8]) {
-        self.tail.extend_from_slice(line);
-        self.tail.push(b'\n');
+    fn add_to_tail(&mut self, lines: &[u8]) {
+        let size = |line: &Line| size_of::<Line>() + line.text.len();
+        for text in String::from_utf8_lossy(lines).lines() {
+            let line = Line {
+                text: text.into(),
+                at: self.now,
+            };
+            self.tail_size += size(&line);
+            self.tail.push_back(line);
+        }
 
-        // Trim whole lines, and only now and then, because trimming moves all the other bytes.
-        if self.tail.len() > 2 * MAX_TAIL {
-            let excess = self.tail.len() - MAX_TAIL;
-            let to_newline = self.tail[excess..].iter().position(|&byte| byte == b'\n');
-            self.tail.drain(..=excess + to_newline.unwrap_or_default());
+        while self.tail_size > MAX_TAIL
+            && let Some(oldest) = self.tail.pop_front()
+        {
+            self.tail_size -= size(&oldest);
         }
     }
 
@@ -199,8 +221,8 @@ impl Diagnosis {
 
     /// The last copy of a message near the end of stderr, clipped.
     pub fn last_echo(&self) -> Option<String> {
-        let text = strip_controls(&String::from_utf8_lossy(&self.tail));
-        text.lines().rfind(|line| is_echo(line)).map(abridge)
+        let mut lines = self.tail.iter().map(|line| strip_controls(&line.text));
+        lines.rfind(|line| is_echo(line)).map(abridge)
     }
 
     /// Describes the end of stderr, to be appended to a sentence about the process. If the process
@@ -216,56 +238,63 @@ impl Diagnosis {
     /// If the process logged a serious exception and kept running, a line before the quotation
     /// names that exception.
     pub fn describe_last_lines(&self, process: ProcessState) -> String {
-        let bytes = [&self.tail[..], &self.partial].concat();
-        let text = strip_controls(&String::from_utf8_lossy(bytes.trim_ascii_end()));
-        if text.is_empty() {
+        if self.length == 0 {
             return "; it wrote nothing to stderr".into();
         }
 
-        // Many nodes log every message that they send or receive. Those copies are not quoted.
-        let lines = quotable_lines(&text);
+        let lines = self.quotable_lines();
         let has_ended = process == ProcessState::Ended;
         let survived = self.describe_survived_exception(has_ended);
         if lines.is_empty() {
             return format!("; its stderr ends with routine lines only{survived}");
         }
+
+        let burst = Burst::find_last(lines);
+        let lines = &burst.lines;
+        let fatal_line = (burst.start..lines.len()).rfind(|&index| is_fatal(&lines[index]));
+        let error_line = fatal_line.or(burst.heading);
         if !has_ended {
-            return survived + &quote_last_lines(&lines, None);
+            return survived + &quote_lines(lines, error_line.unwrap_or(lines.len()));
         }
 
-        let fatal_line = lines.iter().rposition(|line| is_fatal(line));
-        let error_clause = self.describe_ending(&lines, fatal_line);
+        let clause = match (self.traces.last(), fatal_line) {
+            (Some(exception), _) => format!("; {exception}"),
+            (None, Some(index)) => format!("; {}", self.describe_crash(&lines[index..])),
+            (None, None) => describe_burst(&burst),
+        };
         if lines.len() == 1 {
             // A quotation would only repeat the clause.
-            return format!("; {error_clause}{survived}");
+            return clause + &survived;
         }
-        let quotation = quote_last_lines(&lines, fatal_line);
-        format!("; {error_clause}{survived}{quotation}")
+        clause + &survived + &quote_lines(lines, error_line.unwrap_or(burst.start))
     }
 
-    /// Says what ended the process, from the best evidence there is: a stack trace, the fatal error
-    /// at index `fatal_line`, or else the last log entry.
-    fn describe_ending(&self, lines: &[String], fatal_line: Option<usize>) -> String {
-        if let Some(exception) = self.traces.last() {
-            return exception.to_string();
-        }
-        if let Some(index) = fatal_line {
-            return self.describe_crash(&lines[index..]);
+    /// The tail and any unfinished line, without control codes, blank lines and footers. Many nodes
+    /// log every message that they send or receive, and those copies are left out too.
+    fn quotable_lines(&self) -> Vec<Line> {
+        let unfinished = Line {
+            text: String::from_utf8_lossy(self.partial.trim_ascii_end()).into(),
+            at: self.now,
+        };
+        let mut lines = Vec::from_iter(self.tail.iter().cloned().chain([unfinished]));
+        for line in &mut lines {
+            line.text = strip_controls(&line.text);
         }
 
-        let mut entries = lines.chunk_by(|line, next| is_continuation(line, next));
-        let last_entry = entries.next_back().unwrap_or_default();
-        format!("it last logged: {}", abridge(join_lines(last_entry)))
+        let is_footer = |line: &Line| FOOTERS.iter().any(|start| line.text.starts_with(start));
+        lines.retain(|line| !line.text.is_empty() && !is_footer(line));
+        let kept = remove_echoes(&lines, |line| &line.text);
+        kept.into_iter().cloned().collect()
     }
 
     /// The fatal error that `lines` start with: "fatal error: concurrent map writes (at
     /// node.go:31)".
     fn describe_crash(&self, lines: &[String]) -> String {
-        let mut error = lines[0].trim().to_owned();
+        let mut error = abridge(lines[0].trim());
         if error.ends_with(':')
             && let Some(reason) = lines.get(1)
         {
-            error += &format!(" {}", reason.trim());
+            error += &format!(" {}", abridge(reason.trim()));
         }
         if let Some(site) = self.goroutines.crash_site() {
             error += &format!(" (at {site})");
@@ -303,26 +332,30 @@ fn join_lines(lines: &[String]) -> String {
     lines.join(" ")
 }
 
-/// The lines of `text`, clipped, without blank lines, footers and copies of messages.
-fn quotable_lines(text: &str) -> Vec<String> {
-    let lines: Vec<&str> = text
-        .lines()
-        .filter(|line| !line.is_empty())
-        .filter(|line| !FOOTERS.iter().any(|start| line.starts_with(start)))
-        .collect();
-    remove_echoes(&lines, |line| line)
-        .into_iter()
-        .map(abridge)
-        .collect()
+/// A clause that quotes the heading of the last burst, or else its only entry. Empty if it has
+/// several, since any of them may be the error.
+fn describe_burst(burst: &Burst) -> String {
+    let lines = &burst.lines;
+    let is_one_entry = |line: &String, next: &String| is_continuation(line, next);
+    let last_entry = lines.chunk_by(is_one_entry).next_back().unwrap_or_default();
+    let last_start = lines.len() - last_entry.len();
+
+    match burst.heading {
+        Some(index) if index < last_start => format!("; it logged: {}", abridge(&lines[index])),
+        None if burst.start < last_start => String::new(),
+        _ => format!("; it last logged: {}", abridge(join_lines(last_entry))),
+    }
 }
 
 /// Quotes the last [`TAIL_LINES`] lines under a heading. If they would miss the one at index
-/// `fatal_line`, the quotation starts there instead.
-fn quote_last_lines(lines: &[String], fatal_line: Option<usize>) -> String {
-    let tail_start = lines.len().saturating_sub(TAIL_LINES);
-    let start = fatal_line.map_or(tail_start, |index| index.min(tail_start));
-    let end = lines.len().min(start + TAIL_LINES);
-    format!("\nfrom its stderr:\n  {}", lines[start..end].join("\n  "))
+/// `first`, the quotation starts there instead, and then skips to the last line.
+fn quote_lines(lines: &[String], first: usize) -> String {
+    let start = first.min(lines.len().saturating_sub(TAIL_LINES));
+    let mut quoted: Vec<String> = lines[start..].iter().map(abridge).collect();
+    if quoted.len() > TAIL_LINES + 1 {
+        quoted.splice(TAIL_LINES - 1..quoted.len() - 1, ["...".into()]);
+    }
+    format!("\nfrom its stderr:\n  {}", quoted.join("\n  "))
 }
 
 /// The lines of a log that can be evidence: all but the copies of messages, and the goroutine dump

@@ -1,6 +1,5 @@
 use super::*;
 use crate::test_text::Text;
-use crate::tests::in_scratch_dir;
 
 fn diagnose(stderr: &str) -> Diagnosis {
     let mut diagnosis = Diagnosis::default();
@@ -18,6 +17,7 @@ fn stack(id: usize, reason: &str, frames: &[&str]) -> String {
             package @ ("runtime" | "sync" | "syscall" | "time") => {
                 format!("/usr/local/go/src/{package}/{package}.go")
             }
+            "github" => "/go/pkg/mod/maelstrom@v1/node.go".into(),
             _ => "/my src/node.go".into(),
         };
         format!("{function}(0xc000010000)\n\t{file}:{line} +0x25\n")
@@ -146,63 +146,99 @@ fn recognises_crash_messages_in_many_languages() {
     }
 }
 
-/// Describes goroutines that wait in this source.
-fn stuck_in(source: &str, stacks: &[String]) -> String {
-    in_scratch_dir(|dir| {
-        std::fs::create_dir_all(dir).unwrap();
-        std::fs::write(dir.join("node.go"), source).unwrap();
-        stuck(&[stacks.concat().replace("/my src", dir.to_str().unwrap())]).join("\n")
-    })
-}
-
-const GO_SOURCE: &str = "func gossip() {
-    for {
-        job := <-s.jobs
-        mu.Lock()
-        if job == nil {
-            mu.Unlock()
-            continue
-        }
-        time.Sleep(pause)
-        mu.Unlock()
-        time.Sleep(pause)
-        <-ack
-    }
-}
-func add() {
-    s.jobs <- job
-}";
-
 #[test]
-fn the_holder_of_a_lock_is_reported_however_many_places_wait() {
+fn a_lone_goroutine_is_reported_however_many_places_wait_for_a_lock() {
     let wait_at = |line| {
         let frame = format!("main.read@{line}");
         stack(9, "semacquire", &["sync.(*Mutex).Lock@5", &frame])
     };
     let mut stacks: Vec<String> = (20..30).map(wait_at).collect();
     stacks.push(stack(7, "sleep", &["main.gossip@9"]));
-    stacks.push(stack(8, "sleep", &["main.gossip@11"]));
 
-    let text = stuck_in(GO_SOURCE, &stacks);
-    text.assert_ends_with("1 goroutine waits in sleep at node.go:9, after Lock at node.go:4");
-    text.assert_lacks("node.go:11");
-    assert_eq!(text.lines().count(), 6);
+    let lines = stuck(&stacks);
+    assert_eq!(lines.len(), 6);
+    lines[5].assert_ends_with("node.go:9");
 }
 
 #[test]
-fn the_receiver_of_a_full_channel_is_reported() {
-    let stacks = [
-        stack(7, "sleep", &["main.gossip@11"]),
-        stack(8, "chan send", &["main.add@16"]),
-    ];
-    stuck_in(GO_SOURCE, &stacks).assert_ends_with("sleep at node.go:11");
+fn a_wait_within_a_library_names_the_function_that_was_called() {
+    let send = "github.com/jepsen-io/maelstrom/demo/go.(*Node).Send@4";
+    let frames = ["sync.(*Mutex).Lock@5", send, "main.gossip@9"];
+    stuck(&[stack(7, "semacquire", &frames)])[0].assert_contains("Node.Send");
+}
+
+/// The start and the end of AddressSanitizer's report. "|" marks where it looks up the frames.
+const SANITIZER: &str = "=========
+==7==ERROR: AddressSanitizer: heap-buffer-overflow on address 0x6020
+WRITE of size 4 at 0x6020 thread T0
+|    #0 0x55d0 in store /me/node.c:16
+    #1 0x55e0 in main /me/node.c:30
+0x6020 is located 0 bytes to the right of 16-byte region
+allocated by thread T0 here:
+    #0 0x7f10 in malloc
+    #1 0x55f0 in main /me/node.c:21
+SUMMARY: AddressSanitizer: heap-buffer-overflow
+Shadow bytes around the buggy address:
+  0x0c04: 00 00 00 00
+=>0x0c05: fa fa[fa]fa
+Shadow byte legend:
+  Addressable: 00
+  Heap left redzone: fa
+==7==ABORTING
+";
+
+/// Describes a process that wrote these chunks, each after a pause in milliseconds, and exited.
+fn describe_exit(chunks: &[(u64, &str)]) -> String {
+    let mut diagnosis = Diagnosis::default();
+    let mut now = 0;
+    for (pause, chunk) in chunks {
+        now += pause;
+        diagnosis.read_at(Instant::from_millis(now), chunk.as_bytes());
+    }
+    diagnosis.describe_last_lines(ProcessState::Ended)
 }
 
 #[test]
-fn a_wait_for_a_reply_is_reported_but_not_one_for_the_next_job() {
-    let stacks = ["main.gossip@3", "main.gossip@12"].map(|at| stack(7, "chan receive", &[at]));
-    let expected = "1 goroutine waits in chan receive at node.go:12";
-    assert_eq!(stuck_in(GO_SOURCE, &stacks), expected);
+fn a_long_report_is_quoted_from_its_start_whatever_surrounds_it() {
+    let (heading, frames) = SANITIZER.split_once('|').unwrap();
+    let chatter = [(10, "send to n1 failed\n"); 30];
+    let report = [(0, heading), (2000, frames)];
+    let stale = [(0, "Error: no cache\n")];
+
+    for chunks in [
+        report.to_vec(),
+        [&[(0, "cannot open cache\nhandling 1\n")], &report[..]].concat(),
+        [&stale[..], &[(900, "")], &report].concat(),
+        [&stale[..], &chatter, &report].concat(),
+        [&report[..1], &chatter, &report[1..]].concat(),
+        [&report[..], &[(2000, "start.sh: line 3: 7 Aborted\n")]].concat(),
+    ] {
+        let text = describe_exit(&chunks);
+        let clause = text.lines().next().unwrap();
+        clause.assert_contains("heap-buffer-overflow on address");
+        text.assert_contains("node.c:16");
+        assert!(text.lines().count() <= 3 + TAIL_LINES, "too long: {text}");
+    }
+
+    let untimed = format!("Error: no cache\ngot 1\ngot 2\n{heading}{frames}");
+    let text = diagnose(&untimed).describe_last_lines(ProcessState::Ended);
+    text.assert_contains_all(&["ERROR: AddressSanitizer", "node.c:16"]);
+}
+
+#[test]
+fn an_exit_is_not_blamed_on_an_error_that_the_node_outlived() {
+    let stale = [(0, "Error: no cache\n")];
+    let chatter = [(10, "handling 1\n"); 99];
+    let last = [(0, "out of cheese\n")];
+
+    for (chunks, expected) in [
+        ([&stale[..], &[(900, "")], &last].concat(), "out of cheese"),
+        ([&stale[..], &chatter, &last].concat(), "out of cheese"),
+        ([&stale[..], &chatter].concat(), "handling 1"),
+    ] {
+        let text = describe_exit(&chunks);
+        text.lines().next().unwrap().assert_ends_with(expected);
+    }
 }
 
 /// Each sample starts with a line that has the expected severity and summary.
@@ -295,19 +331,6 @@ fn a_complaint_about_a_message_is_evidence_and_so_is_state() {
 #[test]
 fn a_requested_goroutine_dump_is_not_evidence() {
     assert_eq!(count_evidence("got 11\nSIGQUIT: quit\ngoroutine 11"), 1);
-}
-
-#[test]
-fn only_whole_words_make_a_wait_idle() {
-    let is_idle = |channel| {
-        let source = format!("func f() {{\n    <-{channel}\n}}");
-        stuck_in(&source, &[stack(7, "chan receive", &["main.f@2"])]).is_empty()
-    };
-    assert_eq!(["assigned", "timestamps"].map(is_idle), [false; 2]);
-    assert_eq!(
-        ["s.stopCh", "gossipTicker.C", "ctx.Done()"].map(is_idle),
-        [true; 3]
-    );
 }
 
 #[test]

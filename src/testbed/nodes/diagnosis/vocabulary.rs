@@ -26,6 +26,12 @@ pub fn split_words(text: &str) -> impl Iterator<Item = &str> {
         .filter(|word| !word.is_empty())
 }
 
+/// What is left of a log entry without its numbers, IDs and punctuation.
+pub fn shape_of(text: &str) -> String {
+    let is_id = |word: &&str| word.chars().all(|c| c.is_ascii_hexdigit());
+    split_words(text).filter(|word| !is_id(word)).collect()
+}
+
 /// Whether `text` has one of the space-separated `words`, in any case.
 pub fn has_any_word(text: &str, words: &str) -> bool {
     split_words(text).any(|word| words.split(' ').any(|it| it.eq_ignore_ascii_case(word)))

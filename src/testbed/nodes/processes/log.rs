@@ -43,7 +43,7 @@ impl StderrSink {
                 let _ = io::stderr().write_all(&forwarded.add(text));
             }
             starts_line = text.ends_with(b"\n");
-            locked(diagnosis).read(text);
+            locked(diagnosis).read_at(now, text);
         }
         if let Some(forwarded) = &mut forwarded {
             let _ = io::stderr().write_all(&forwarded.end());
