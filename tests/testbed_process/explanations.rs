@@ -54,7 +54,7 @@ fn messages_in_the_wrong_encoding_are_diagnosed() {
     let dir = empty_dir("encoding");
     let error = |reply| fail_with_script(&dir, &format!("read line; printf '{reply}'"), ECHO);
     error(r"\357\273\277{}\n").assert_contains("it begins with a byte-order mark");
-    error(r"{\n}\n").assert_contains("; a message must be one line\nthe line was: {\n");
+    error(r"{\n}\n").assert_contains("; a message must be one line\nthe offending line was: {\n");
     error(r"{\000}\000\n\000").assert_contains("it contains NUL bytes and may be UTF-16");
 }
 
@@ -90,10 +90,9 @@ fn a_failure_quotes_a_log_in_any_language_unless_it_is_routine() {
 }
 
 #[test]
-fn a_long_crash_log_is_bounded_and_has_the_last_message() {
+fn a_long_crash_log_is_bounded() {
     let script = "read line; seq -f '%0180g' 30 >&2; exit 1";
     let text = fail_with_script(&empty_dir("long-crash"), script, ECHO);
-    text.assert_contains("the last message sent to it was {");
 
     let height: usize = text.lines().map(|line| line.len().div_ceil(80)).sum();
     assert!(height <= 45, "too long:\n{text}");

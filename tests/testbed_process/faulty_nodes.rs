@@ -34,7 +34,7 @@ fn a_node_exit_ends_the_run_and_shows_its_status_and_log_tail() {
 
 /// Only a process has a stderr.
 #[test]
-fn a_crash_report_shows_the_error_last_message_and_log_path() {
+fn a_crash_report_shows_the_error_and_the_log_path() {
     let crash = "echo 'TypeError: b is undefined' >&2
         for frame in 1 2 3 4 5 6 7 8 9 10 11 12; do echo \"    at line $frame\" >&2; done
         exit 1";
@@ -43,9 +43,16 @@ fn a_crash_report_shows_the_error_last_message_and_log_path() {
                 TypeError: b is undefined\n      \
                 at line 1\n";
     expect("crashes", &node, ECHO, 1, text);
-    let log = "full log: target/runs/workload-echo/node-logs/n0.log\nthe last message sent to it \
-               was {\"id\":2,\"src\":\"c0\",\"dest\":\"n0\",\"body\":{\"type\":\"echo\",";
+    let log = "full log: target/runs/workload-echo/node-logs/n0.log\n";
     expect("crashes", &node, ECHO, 1, log);
+}
+
+/// Only a process writes to stderr in real time.
+#[test]
+fn a_crash_report_starts_at_the_last_burst_of_stderr() {
+    let node = "read line; echo 'cannot open the cache' >&2; sleep 1
+        { echo 'out of cheese'; seq -f 'frame %g' 30; echo bye; } >&2; exit 1";
+    expect("burst", node, ECHO, 1, "stderr:\n  out of cheese\n");
 }
 
 /// Only a process has an exit status and sees EOF on stdin.
@@ -69,7 +76,7 @@ fn a_malformed_line_ends_the_run_and_is_shown() {
     let node = "read line; echo 'I am ready'; cat >/dev/null";
     let text = "n0 wrote a malformed line: not JSON at byte 0: expected a value; stdout is for \
                 messages only, so log to stderr\n\
-                the line was: I am ready\n\
+                the offending line was: I am ready\n\
                 the process is still running";
     expect("garbage", node, ECHO, 1, text);
 }

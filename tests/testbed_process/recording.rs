@@ -32,7 +32,7 @@ fn records_the_line_that_got_a_node_ignored() {
     event.assert_contains(r#""node":0,"why":"malformed","line":"oops""#);
     trace.assert_contains("the testbed ignored n0's output");
     trace.assert_contains("n0 wrote a malformed line");
-    trace.assert_contains("the line was: oops");
+    trace.assert_contains("the offending line was: oops");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! A user's node gets only the requests that are recorded.
+//! A user's node gets only the requests that are recorded, with their fields in Maelstrom's order.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -18,6 +18,7 @@ use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::{ProgressLine, run};
+use crate::support::words::join;
 
 /// Lists what it receives, acknowledges broadcasts, and rejects every other operation.
 #[derive(Clone, Default)]
@@ -30,6 +31,8 @@ impl Node for Witness {
         let body = message.get("body").unwrap();
         self.0.borrow_mut().push(format!("{src} {me} {body}"));
 
+        assert_maelstroms_order(body);
+
         let reply = match text(field(&message, "type")).as_str() {
             kind @ ("init" | "topology" | "broadcast") => format!(r#""type":"{kind}_ok""#),
             _ => r#""type":"error","code":11"#.into(),
@@ -37,6 +40,27 @@ impl Node for Witness {
         let id = field(&message, "msg_id");
         send(out, &me, &src, &format!(r#"{reply},"in_reply_to":{id}"#));
     }
+}
+
+fn assert_maelstroms_order(body: &Json<'_>) {
+    let names = body.as_object().unwrap().iter().map(|(name, _)| name);
+    let expected = [
+        "type node_id node_ids msg_id",
+        "type topology msg_id",
+        "type message msg_id",
+        "type msg_id",
+        "echo type msg_id",
+        "element type msg_id",
+        "delta type msg_id",
+        "key type msg_id",
+        "key value type msg_id",
+        "key from to type msg_id",
+        "key msg type msg_id",
+        "keys type msg_id",
+        "offsets type msg_id",
+        "txn type msg_id",
+    ];
+    assert!(expected.contains(&&*join(names, " ")), "in {body}");
 }
 
 fn check_requests(options: &Options) {

@@ -91,7 +91,11 @@ impl Summary {
             ..Screen::default()
         };
         if !details.is_empty() {
-            screen.evidence = wide.indented(details) + "\n";
+            // The details come before the reason, so they need a heading that names the node.
+            let heading = failure
+                .node
+                .map(|node| format!("n{node} aborted the run:\n"));
+            screen.evidence = wide.indented(&(heading.unwrap_or_default() + details)) + "\n";
         }
 
         let ranking = Ranking::of_abort(failure);

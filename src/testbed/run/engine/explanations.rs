@@ -75,7 +75,7 @@ impl Engine<'_> {
     }
 
     /// Adds context to the failure with which a node aborted the run: the state of its process,
-    /// what Maelstrom would do, the likely causes, and the first earlier problem in the run.
+    /// what Maelstrom would do, any unusual input, and the first earlier problem in the run.
     /// `overdue` says whether the node was busy, late or silent, if the failure is a timeout.
     ///
     /// For example, "did not reply to init within 10 s" becomes "n0 did not reply to init within
@@ -97,9 +97,13 @@ impl Engine<'_> {
         let separator = if has_quote { "\n" } else { "; " };
         let mut text = format!("{name} {}{separator}{exit_report}", failure.text);
         if failure.kind.is_fatal_to_reader() {
-            text += "\nMaelstrom can stop reading a node's output after such a line";
+            let cause = match failure.kind {
+                FailureKind::ClosedClient => "a message to a closed client",
+                _ => "a line that it cannot deliver",
+            };
+            text += &format!("\nMaelstrom can stop reading a node's output after {cause}");
         }
-        text += &self.describe_likely_causes(node, &failure, &exit_report);
+        text += &self.describe_unusual_input(node, &failure, &exit_report);
 
         if let Some(problem) = self.find_first_problem()
             && !text.contains(&problem)
@@ -143,9 +147,9 @@ impl Engine<'_> {
         unusable_replies.into_iter().chain(broken_rules).next()
     }
 
-    /// Lists the input that may have made a node fail, each item after a newline. `exit_report`
+    /// Lists what was unusual about a failed node's input, each item after a newline. `exit_report`
     /// includes the end of the node's stderr.
-    fn describe_likely_causes(&self, node: usize, failure: &Failure, exit_report: &str) -> String {
+    fn describe_unusual_input(&self, node: usize, failure: &Failure, exit_report: &str) -> String {
         let mut text = String::new();
         let tracked = &self.faults.slots[node];
         let longest = tracked.longest_line;
@@ -156,19 +160,6 @@ impl Engine<'_> {
             && exit_report.contains(&reply.kind)
         {
             text += &format!("\n{}", reply.explanation);
-        }
-
-        // If the node may have crashed, quote the last message that it was sent. If it has stopped
-        // reading its stdin, the caller quotes that message already.
-        let may_have_crashed = failure.kind != FailureKind::NoReply || self.has_exception(node);
-        let stopped_readers = &self.counts.stopped_readers;
-        let has_stopped_reading = stopped_readers.iter().any(|stop| stop.node == node);
-        if may_have_crashed
-            && !has_stopped_reading
-            && let Some(last_line) = &tracked.last_line
-        {
-            let quoted = abridge(String::from_utf8_lossy(last_line).trim_end());
-            text += &format!("\nthe last message sent to it was {quoted}");
         }
 
         if failure.kind == FailureKind::Died && longest > COMMON_LINE_LIMIT {

@@ -54,7 +54,7 @@ pub fn invalid_line(node: usize, problem: &str, line: &[u8]) -> Failure {
     let quoted = quote(line);
     let mut text = problem.to_owned();
     if !quoted.is_empty() {
-        text += &format!("\nthe line was: {quoted}");
+        text += &format!("\nthe offending line was: {quoted}");
     }
     Failure::of(node, text).with_kind(FailureKind::MalformedLine)
 }
@@ -146,13 +146,12 @@ impl Engine<'_> {
         }
     }
 
-    /// Handles a blank line, which is malformed. Unless its cause is known, reporting it waits for
-    /// the next line: some loggers start with a newline, and then that line is more informative.
+    /// Handles a blank line, which is malformed. Unless it follows joined lines, reporting it waits
+    /// for the next line: some loggers start with a newline, and then that line is more informative.
     fn handle_blank_line(&mut self, src: usize, line: &[u8]) -> Result<(), Failure> {
         if self.outputs.with_joined_lines.contains(&src) {
-            let what = "it is blank and follows a line with two messages, so several threads are \
-                        probably writing at once: use a lock, or write each message and its \
-                        newline in one call";
+            let what = "it is blank and follows a line with two messages; if several threads write, \
+                        use a lock, or write each message and its newline in one call";
             return Err(malformed(src, what, line));
         }
         self.outputs.blank.insert(src);
@@ -283,7 +282,7 @@ mod tests {
             quoted.starts_with("[1,") && quoted.contains(",oops,"),
             "{quoted}"
         );
-        assert_eq!(quoted.matches(" ...").count(), 2, "{quoted}");
+        assert_eq!(quoted.matches("...").count(), 2, "{quoted}");
     }
 
     /// The JSON that Maelstrom reads from this line.

@@ -92,7 +92,7 @@ impl Engine<'_> {
         })
     }
 
-    pub(super) fn has_exception(&self, node: usize) -> bool {
+    fn has_exception(&self, node: usize) -> bool {
         let diagnoses = self.host.diagnoses();
         diagnoses
             .get(node)

@@ -2,7 +2,7 @@
 
 use hubcast::json::Json;
 
-use super::Bug::{Receives, Sends};
+use super::Bug::Sends;
 use super::logs::change_logs;
 use super::{ALL, Case, Effect, Message, check, maelstrom};
 
@@ -66,12 +66,6 @@ const CASES: &[Case] = &[
         runs: &[
             maelstrom(ALL, "test -w broadcast").passes_with(&["warning: * messages per operation"])
         ],
-    },
-    Case {
-        behaviour: "exits at a broadcast",
-        bug: Receives(&["broadcast"], |_| Effect::Exit),
-        runs: &[maelstrom(ALL, "test -w broadcast")
-            .fails_with(&["the last message sent to it was {\"id\":*\"type\":\"broadcast\""])],
     },
 ];
 

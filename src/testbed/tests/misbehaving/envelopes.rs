@@ -22,7 +22,7 @@ const CASES: &[Case] = &[
         runs: &[strict("n1", "partition").fails_with(&[
             "n1 wrote a malformed line: not JSON at byte 0*; stdout is for messages only, so log \
              to stderr",
-            "the line was: I am fine",
+            "the offending line was: I am fine",
         ])],
     },
     Case {

@@ -13,7 +13,7 @@ const CASES: &[Case] = &[
         runs: &[
             maelstrom("n1", "efficient").fails_with(&[
                 "n1 sent a second init_ok to c* (the client that sent init), which had closed",
-                "Maelstrom can stop reading a node's output after such a line",
+                "a closed client",
             ]),
             maelstrom("n1", "efficient --accidents no").passes_with(&["n1 sent a second init_ok"]),
             strict("n1", "efficient --accidents no").fails_with(&["n1 sent a second init_ok"]),

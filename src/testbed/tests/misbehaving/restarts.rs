@@ -30,7 +30,7 @@ const CASES: &[Case] = &[
             maelstrom(ALL, KILLS).fails_with(&["n0 wrote a malformed line: ", ADVICE]),
             // The node replies to `init`, but nobody reads the reply.
             maelstrom(ALL, TEST_KILLS).fails_with(&[
-                "n0 did not reply to init after a restart within 10 s: n0 wrote a malformed line: ",
+                "n* did not reply to init after a restart within 10 s: n* wrote a malformed line: ",
                 ADVICE,
             ]),
         ],

@@ -257,7 +257,7 @@ fn partition_count_in_the_verdict_matches_the_table() {
     let count = text
         .lines()
         .skip(1)
-        .take_while(|row| !row.is_empty())
+        .take_while(|row| !row.is_empty() && !row.starts_with("interrupted"))
         .count();
     assert!(
         result.counts.separations < count,

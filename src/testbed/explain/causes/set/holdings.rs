@@ -101,7 +101,7 @@ impl Values<'_> {
         let mut was_missed = vec![false; reads.len()];
         for (node, at) in deliveries.chain(from_client) {
             if at <= reads[node].lacked_at[item] {
-                was_missed[node] = true;
+                was_missed[node] |= at > operation.begun;
             } else if arrivals[node].is_none_or(|first| at < first) {
                 arrivals[node] = Some(at);
             }
