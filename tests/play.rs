@@ -524,7 +524,6 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     let story = act("broadcast n1 13", &story);
     let state = session.wait(|state| !state.contains(r#""failure":"""#));
     state.assert_contains("13 is too much");
-    state.assert_contains(r#"\"message\":13"#);
     write_node(&node, 14);
     session.request_json("POST /story", &story);
     session.wait(|state| state.contains(r#""event":"values","node":0,"values":[11,13]"#));

@@ -3,7 +3,7 @@
 //! Sanitizers and most runtimes name the error first, and may go on for pages. They do so in one
 //! *burst*, which pauses and the node's routine lines set apart from the rest of its stderr.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hubcast::time::Instant;
@@ -18,6 +18,9 @@ const LONG_PAUSE: Duration = Duration::from_millis(500);
 
 /// A pause that separates two bursts if it is next to a routine line.
 const SHORT_PAUSE: Duration = Duration::from_millis(2);
+
+/// How long a line must recur to be routine.
+const MIN_RECURRENCE: Duration = Duration::from_millis(100);
 
 /// How many lines a wrapper script may add after a report, such as the shell's "Aborted".
 const MAX_POSTSCRIPT: usize = 2;
@@ -85,16 +88,28 @@ fn find_heading(burst: &[String]) -> Option<usize> {
     }
 }
 
-/// Says of each line whether it is *routine*: whether another has the same words and indentation.
+/// Says of each line whether it is *routine*: whether lines with its words and indentation recur
+/// for longer than the frames of one trace would.
 fn mark_routine(lines: &[Line]) -> Vec<bool> {
     let key = |line: &Line| (is_indented(&line.text), shape_of(&line.text));
     let keys: Vec<_> = lines.iter().map(key).collect();
 
-    let mut counts = BTreeMap::new();
-    for key in &keys {
-        *counts.entry(key).or_insert(0) += 1;
+    let mut first_times = BTreeMap::new();
+    let mut routine = BTreeSet::new();
+    for (key, line) in keys.iter().zip(lines) {
+        let Some(&first) = first_times.get(key) else {
+            first_times.insert(key, line.at);
+            continue;
+        };
+        if line
+            .at
+            .zip(first)
+            .is_none_or(|(at, first)| at - first >= MIN_RECURRENCE)
+        {
+            routine.insert(key);
+        }
     }
-    keys.iter().map(|key| counts[key] > 1).collect()
+    keys.iter().map(|key| routine.contains(key)).collect()
 }
 
 /// Walks back from the last line to the pause before its burst. Returns the [`Burst::start`].
