@@ -69,20 +69,22 @@ fn partition_fails_a_star_without_deadlines() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_challenge_lost_to_the_last_partition_offers_the_official_run() {
-    let dir = compile_edit("official", (TIMER, NO_TIMER), STEPPER);
-    let stdout = run_command(
-        1,
-        testbed_beside(&dir, "challenges 3c --virtual --bin star"),
-    )
-    .stdout;
-    stdout
-        .unwrapped()
-        .assert_contains("stricter than Fly.io's run");
+fn challenge_3c_fails_a_star_without_a_timer() {
+    let dir = compile_edit("challenge", (TIMER, NO_TIMER), STEPPER);
+    let command = testbed_beside(&dir, "challenges 3c --virtual --bin star");
+    run_command(1, command);
+}
 
-    let (_, command) = stdout.split_once(" test -w ").unwrap();
-    let command = format!("test -w {}", command.lines().next().unwrap());
-    run_command(0, testbed_beside(&dir, &command));
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_trace_of_a_low_ack_has_only_waits_that_happened() {
+    let edit = ("&link.received)", "&link.received.saturating_sub(1))");
+    let dir = compile_edit("low-ack", edit, STEPPER);
+    let stdout = run_command(0, testbed_beside(&dir, "trace --bin star")).stdout;
+
+    let waits = Vec::from_iter(stdout.split("after waiting ").skip(1));
+    assert!(waits.len() > 2, "expected several lone acks in:\n{stdout}");
+    assert!(waits.iter().all(|it| it.starts_with("1000")), "{stdout}");
 }
 
 #[test]

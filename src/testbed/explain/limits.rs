@@ -1,22 +1,18 @@
 //! Says where the time or the messages went in a run that misses a limit.
 //!
-//! Each sentence states a figure that holds for many values. None guesses at a node's algorithm.
+//! Each sentence states figures from the recording. None guesses at a node's algorithm.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::ExplainedRun;
-use super::causes::{TypicalJourney, Values};
-use crate::nodes::cpu::CpuUsage;
-use crate::run::result::{Check, Limits, Metric, Outcome, Source, deciding};
-use crate::support::words::{duration, list, plural};
+use super::causes::{Journey, Values};
+use crate::run::result::{Check, Metric, Outcome, Source, deciding};
+use crate::support::words::{duration, plural};
 use crate::workloads::StableItem;
 
 /// A shorter time is just what a node takes to handle a message.
 const MIN_DELAY: Duration = Duration::from_millis(20);
-
-/// A hop that takes this many times the network's latency has waited for the machine.
-const SLOW_HOP: f64 = 1.25;
 
 /// The nodes use the suggested topology if they send values over this share of its links, and over
 /// no others.
@@ -24,7 +20,7 @@ const MIN_LINKS_USED: f64 = 0.9;
 
 impl ExplainedRun {
     /// The checks that are over a limit which decides the run.
-    pub(super) fn missed_checks(&self) -> Vec<Check> {
+    pub fn missed_checks(&self) -> Vec<Check> {
         let findings = self.ranking().findings.into_iter();
         let checks = findings.filter_map(|it| match it.finding.source {
             Source::Limit(check) => Some(check),
@@ -36,6 +32,11 @@ impl ExplainedRun {
     /// The checks that a high latency is explained for: the median's, and a maximum's if that alone
     /// misses some challenge.
     fn find_missed_latencies(&self) -> Vec<Check> {
+        // An overloaded testbed's times say nothing about the nodes.
+        if self.describe_overload().is_some() {
+            return Vec::new();
+        }
+
         let mut checks = self.missed_checks();
         checks.retain(|check| check.metric != Metric::Messages);
         let Some(&median) = checks.iter().find(|check| check.metric == Metric::Median) else {
@@ -80,7 +81,7 @@ impl ExplainedRun {
         for &check in &latencies {
             let journey = values.find_typical_journey(&self.list_late_values(check));
             paragraphs.push(self.explain_latency(values, journey, check));
-            self.late_value = journey.map(|journey| journey.example);
+            self.late_value = journey.map(|journey| journey.value.value);
         }
         paragraphs.dedup();
 
@@ -103,7 +104,7 @@ impl ExplainedRun {
     fn explain_latency(
         &self,
         values: &Values<'_>,
-        journey: Option<TypicalJourney>,
+        journey: Option<Journey>,
         check: Check,
     ) -> String {
         if let Some([early, late]) = values.find_growing_backlog() {
@@ -118,73 +119,33 @@ impl ExplainedRun {
         let Some(journey) = journey else {
             return "the testbed cannot follow the late values through the nodes' messages".into();
         };
-        let subject = match (check.metric, self.list_late_values(check).len()) {
-            (Metric::Median, _) => "a typical value".into(),
-            (_, 1) => "the slowest value".into(),
-            (_, count) => format!("the {count} slowest values typically"),
+        let role = match (check.metric, self.list_late_values(check).len()) {
+            (Metric::Median, _) => "typical".into(),
+            (_, 1) => "the slowest".into(),
+            (_, count) => format!("typical of the {count} slowest"),
         };
-
-        let mut sentences = vec![format!("{subject} {}", self.describe_route(&journey))];
-        let is_short_of_cpu = self.is_short_of_cpu(&journey);
-        if is_short_of_cpu {
-            sentences.push("Busy CPUs lengthened both times".into());
-        }
-        sentences.extend(self.blame_hops(&journey, check.metric));
-        if journey.read_lag >= MIN_DELAY && !is_short_of_cpu {
-            let lag = duration(journey.read_lag);
-            sentences.push(format!(
-                "Reads went on missing it for {lag} after it had arrived"
-            ));
-        }
-        sentences.join(". ")
+        let (value, route) = (journey.value.value, self.describe_route(&journey));
+        format!("value {value} is {role}: {route}")
     }
 
-    fn describe_route(&self, journey: &TypicalJourney) -> String {
+    /// Gives a value's time to its last node, and its stable latency, which depends on the reads.
+    fn describe_route(&self, journey: &Journey) -> String {
         let mut text = format!(
-            "took {} to the last node (see value {}): {} on the wire, and {} held per hop",
+            "it reached its last node in {}, with {} on the wire and {} held in nodes",
             plural(journey.hops, "hop"),
-            journey.example,
             duration(journey.on_wire),
-            duration(journey.held_per_hop)
+            duration(journey.held)
         );
-        if let Some(node) = journey.main_holder
-            && journey.held_per_hop >= MIN_DELAY
-        {
-            text += &format!(", mostly by {}", self.options.node_ids()[node]);
+        if let Some(node) = journey.main_holder.filter(|_| journey.held >= MIN_DELAY) {
+            text += &format!(", mostly in {}", self.options.node_ids()[node]);
+        }
+
+        text += &format!(". Its stable latency was {} ms", journey.value.latency_ms());
+        if journey.read_lag >= MIN_DELAY {
+            let lag = duration(journey.read_lag);
+            text += &format!(". Reads went on missing it for {lag} after it had arrived");
         }
         text
-    }
-
-    /// Whether the nodes filled the CPUs, or left the testbed too little to deliver on time.
-    fn is_short_of_cpu(&self, journey: &TypicalJourney) -> bool {
-        let expected = self.options.network.latency * journey.hops as u32;
-        let is_delivery_late = journey.on_wire > expected.mul_f64(SLOW_HOP) + MIN_DELAY;
-        let is_real = !self.options.virtual_time;
-        let is_bottleneck = self
-            .counts
-            .cpu
-            .as_ref()
-            .is_some_and(CpuUsage::is_bottleneck);
-        is_bottleneck || (is_real && is_delivery_late)
-    }
-
-    /// Names the challenges whose limit on this metric is missed even without any time held, and
-    /// without late deliveries.
-    fn blame_hops(&self, journey: &TypicalJourney, metric: Metric) -> Option<String> {
-        let on_network = self.options.network.latency * journey.hops as u32;
-        let lateness = journey.on_wire.saturating_sub(on_network);
-        let remainder = journey.unheld_latency.saturating_sub(lateness);
-        let unavoidable = remainder.min(on_network).as_millis() as u64;
-
-        let is_missed = |limits: &&Limits| match metric {
-            Metric::Median => unavoidable >= limits.median,
-            Metric::Maximum => unavoidable >= limits.maximum,
-            _ => false,
-        };
-
-        let missed = deciding(&self.options).iter().filter(is_missed);
-        let names = list(missed.map(|limits| limits.name));
-        (!names.is_empty()).then(|| format!("The hops alone are too many for {names}"))
     }
 
     fn uses_suggested_topology(&self, values: &Values<'_>) -> bool {

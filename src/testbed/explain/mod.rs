@@ -3,14 +3,12 @@
 //! | module | content |
 //! |---|---|
 //! | [`causes`] | what happened to an item and why, from any node's recording |
-//! | [`last_partition`] | whether a challenge fails only because it is stricter than Fly.io's |
 //! | [`limits`] | where the time or the messages went, if a limit is missed |
 //! | [`logs`] | what the nodes' logs add to that |
 //! | [`recovery`] | how fast values spread during each fault, and after it |
 //! | [`transcript`] | a story run on hubcast's nodes, described event by event |
 
 pub mod causes;
-mod last_partition;
 mod limits;
 mod logs;
 mod recovery;
@@ -56,8 +54,6 @@ pub struct ExplainedRun {
     pub breakdown: Option<MessageBreakdown>,
     /// The messages that carry each value, if an analysis has found them. The report reuses them.
     pub carriers: Option<Arc<Carriers>>,
-    /// Whether this is a challenge that fails only through its [last partition](last_partition).
-    pub fails_by_last_partition: bool,
     /// The last message that a node got before an uncaught error, by the node's name.
     pub messages_before_crashes: BTreeMap<String, String>,
     /// The directory that holds `node-logs`.
@@ -107,7 +103,6 @@ impl From<RunResult> for ExplainedRun {
             trace_command: None,
             breakdown: None,
             carriers: None,
-            fails_by_last_partition: false,
             messages_before_crashes: BTreeMap::new(),
             log_dir: None,
             log: OnceLock::new(),
@@ -200,7 +195,6 @@ impl ExplainedRun {
             }
             self.carriers = Some(values.carriers.clone());
         }
-        self.fails_by_last_partition = self.fails() && self.is_lost_to_last_partition(&run);
     }
 
     /// Breaks down the messages, and explains any missed limit. `sample_end` is where the `values`

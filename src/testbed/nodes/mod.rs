@@ -6,7 +6,7 @@
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`built_in`], [`sans_io`] | `flood` and the star in virtual time |
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
-//! | [`cpu`] | the CPU time that processes use |
+//! | [`cpu`], [`backlog`] | the CPU time that processes use, and when they outpace the testbed |
 //! | [`diagnosis`] | crashes, races and stuck goroutines in a node's stderr |
 //! | [`node_log`] | a node's stderr on disk, with the time of each line |
 //! | [`program`] | whether `--bin` names one of this project's nodes; [`compiler`] builds a source |
@@ -15,6 +15,7 @@
 //! | [`procfs`], [`rlimit`] | access to `/proc` and to resource limits |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
+mod backlog;
 pub mod built_in;
 pub mod cluster;
 pub mod compiler;
@@ -36,7 +37,6 @@ pub mod simulation;
 pub mod stalls;
 
 use std::io;
-use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -44,6 +44,7 @@ use crate::story::Action;
 use crate::support::failure::Failure;
 use crate::support::ids;
 use crate::world::network::DropReason;
+use backlog::Backlog;
 use cpu::CpuUsage;
 use diagnosis::Diagnosis;
 use hubcast::json::Json;
@@ -142,7 +143,7 @@ pub trait Host {
     }
 
     /// The periods when the testbed could not keep up with the nodes' output.
-    fn backlogs(&self) -> Vec<Range<Instant>> {
+    fn backlogs(&self) -> Vec<Backlog> {
         Vec::new()
     }
 

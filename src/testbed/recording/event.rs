@@ -29,6 +29,7 @@
 //!
 //! Readers must skip unknown events.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use hubcast::json::{self, Json, Object};
@@ -81,6 +82,8 @@ pub enum RunEvent<'a, Payload> {
     StopReading { node: usize, trigger: Trigger },
     /// The machine starved a node or the testbed. Stalls are recorded at the end of the run.
     Stall(Stall),
+    /// The testbed was behind in reading the nodes' output. Recorded at the end of the run.
+    Backlog(Range<Instant>),
     /// A node had stopped reading its stdin. Recorded at the end of a run with timeouts.
     UnreadInput(StoppedReader),
     /// A node was computing or waiting for a CPU at the end of a run with timeouts.
@@ -187,6 +190,7 @@ impl<Payload> RunEvent<'_, Payload> {
             RunEvent::Nodes { change, .. } => change.name(),
             RunEvent::StopReading { .. } => "stop-reading",
             RunEvent::Stall(_) => "stall",
+            RunEvent::Backlog(_) => "backlog",
             RunEvent::UnreadInput(_) => "unread-input",
             RunEvent::Busy { .. } => "busy",
             RunEvent::Flood(_) => "flood",
@@ -259,6 +263,10 @@ impl RunEvent<'_, &[u8]> {
             RunEvent::StopReading { node, trigger } => {
                 object.int("node", *node as i64);
                 trigger.encode(object);
+            }
+            RunEvent::Backlog(period) => {
+                object.int("start", period.start.as_micros() as i64);
+                object.int("end", period.end.as_micros() as i64);
             }
             RunEvent::Stall(stall) => {
                 if let Some(node) = stall.node {
@@ -333,6 +341,9 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
                 node: node()?,
                 trigger: Trigger::decode(line)?,
             },
+            "backlog" => RunEvent::Backlog(
+                Instant::from_micros(count("start")?)..Instant::from_micros(count("end")?),
+            ),
             "stall" => RunEvent::Stall(Stall {
                 node: node(),
                 end: Instant::from_micros(count("end")?),

@@ -64,6 +64,7 @@ fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<RunEvent<'st
             line: "\"hi".into(),
             problem: "not JSON".into(),
         }),
+        RunEvent::Backlog(Instant::from_micros(1)..Instant::from_micros(2)),
         RunEvent::Stall(Stall {
             node: Some(1),
             end: Instant::from_micros(4),
@@ -109,6 +110,7 @@ const LINES: &str = r#"{"t":5,"event":"send","id":7,"message":{"src": "n0"}}
 {"t":5,"event":"kill","kind":"one","nodes":[1]}
 {"t":5,"event":"stop-reading","node":1,"why":"late-reply","id":7}
 {"t":5,"event":"stop-reading","node":1,"why":"malformed","line":"\"hi","problem":"not JSON"}
+{"t":5,"event":"backlog","start":1,"end":2}
 {"t":5,"event":"stall","node":1,"end":4,"length":3}
 {"t":5,"event":"unread-input","node":1,"read_until":4,"unread":6}
 {"t":5,"event":"busy","node":1}

@@ -126,10 +126,7 @@ fn required_share(options: &Options) -> f64 {
 fn too_few_successes(result: &RunResult) -> Vec<Finding> {
     let counts = &result.counts;
     if let Some(first) = counts.kinds.first().filter(|kind| kind.begun == 0) {
-        let text = format!(
-            "no {} was sent, so nothing was checked; raise --rate or --time-limit",
-            first.name
-        );
+        let text = format!("no {} was sent, so nothing was checked", first.name);
         return vec![Finding::new(FindingKind::Unchecked, text)];
     }
     let share = required_share(&result.options);

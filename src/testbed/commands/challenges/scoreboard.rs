@@ -23,8 +23,8 @@ const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
 ///
 /// A run's rows are printed once it and all earlier runs have their final result. If the run had to
 /// be repeated, they also show its first attempt. `finish` is then called with the result, and
-/// returns the path of the run's report, if any. If there are several reports, the path
-/// `all_reports` is printed in their place.
+/// returns the path of the run's report, if any. If several runs pass, the path
+/// `all_reports` is printed in place of their reports.
 ///
 /// # Errors
 ///
@@ -138,6 +138,11 @@ fn compose(challenges: &Challenges, results: &[Finished], all_reports: &Path) ->
     screen.commands += &suggest_commands(challenges, &numbers(failed.iter().map(|it| it.run)));
     if worst == Outcome::Pass && results.iter().flat_map(|it| &it.report).count() > 1 {
         screen.paths = format!("reports: {}\n", all_reports.display());
+    } else if challenges.verbose && !failed.is_empty() {
+        let paths = failed.iter().flat_map(|it| &it.report);
+        screen.paths = paths
+            .map(|it| format!("report: {}\n", it.display()))
+            .collect();
     } else if let Some(path) = featured.and_then(|it| it.report.as_ref()) {
         screen.paths = format!("report: {}\n", path.display());
     }
@@ -244,7 +249,7 @@ fn header_row(runs: &[&Challenge]) -> String {
     row("", title, ["msgs/op", "median", "max"])
 }
 
-/// A run's row, followed by its limits, if any.
+/// A run's row, followed by its limits, if any. A run that misses them also shows its bytes.
 fn result_rows(challenges: &Challenges, run: &Challenge, summary: &Summary) -> String {
     let label = summary.outcome.label();
     let name = format!("{} {}", run.id, run.title);
@@ -256,6 +261,11 @@ fn result_rows(challenges: &Challenges, run: &Challenge, summary: &Summary) -> S
         let messages = limit.messages_per_op.to_string();
         let [median, max] = [limit.median, limit.maximum].map(|time| format!("{time} ms"));
         rows += &row("", "   limit", [&messages, &median, &max]);
+
+        let bytes = summary.column.metrics.bytes_per_op;
+        if let Some(bytes) = bytes.filter(|_| summary.outcome != Outcome::Pass) {
+            rows += &format!("{:17}{:<25} {bytes:>9}\n", "", "bytes per operation");
+        }
     }
     rows
 }

@@ -10,7 +10,7 @@ use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::{Counts, KindCounts, Quantiles, RunResult, Timeout, limits};
 use crate::test_text::{Text, assert_verdict_in_view};
 use crate::tests::in_scratch_dir;
-use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
+use crate::workloads::{AnomalyKind, FindingKind, Rule, StableItem, Verdict};
 use crate::world::topology::Topology;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
@@ -318,6 +318,57 @@ fn exceeding_a_limit_reports_the_metric_and_the_limit() {
 }
 
 #[test]
+fn only_a_run_that_misses_its_limits_shows_its_bytes() {
+    let text = scoreboard("--only 3d,3e", |options| {
+        let mut result = with_messages(25.0, options)?;
+        (result.counts.ops, result.counts.server.bytes) = (2000, 2000 * 76543);
+        Ok(result)
+    });
+    assert_eq!(text.matches("76543").count(), 1, "in:\n{text}");
+}
+
+#[test]
+fn minor_warnings_of_a_failed_run_wait_for_verbose() {
+    let run = |args: &str, has_problem: bool| {
+        let options = parse(args).runnable()[0].options(&parse(args)).unwrap();
+        let mut counts = Counts {
+            ops: 1,
+            is_minority_unwritten: true,
+            ..Counts::default()
+        };
+        counts
+            .problems
+            .add_finding(Rule::Stricter, FindingKind::WrongReply, "odd".into());
+        if has_problem {
+            counts.problems.add("a problem".into());
+        }
+        counts.server.total = 1;
+        ExplainedRun::from(RunResult::new(&options, counts, Verdict::default()))
+    };
+    let count_shown_and_hidden = |run: &ExplainedRun| {
+        let sent = Summary::completed(run, 80).encode();
+        let screen = Summary::decode(&sent).unwrap().screen;
+        (
+            screen.problems.matches("warning:").count(),
+            screen.hidden_warnings,
+        )
+    };
+
+    let failed = run("3c --bin node", true);
+    assert_eq!(count_shown_and_hidden(&failed), (0, 3));
+    assert_eq!(
+        count_shown_and_hidden(&run("3c --bin node --verbose", true)),
+        (3, 0)
+    );
+    assert_eq!(count_shown_and_hidden(&run("3c --bin node", false)), (3, 0));
+
+    let json = failed.to_json();
+    let count = |field| json.get(field).unwrap().as_array().unwrap().len();
+    assert_eq!((count("warnings"), count("stricter")), (2, 1));
+    show_as_challenge("3c", &Ok(failed)).assert_contains("--verbose shows 3 more warnings");
+}
+
+#[test]
 fn an_invalid_run_still_mentions_a_limit_that_it_misses() {
     let options = CHALLENGES[5].options(&Challenges::default()).unwrap();
     let mut counts = Counts::default();
@@ -352,7 +403,7 @@ fn the_first_failure_is_shown_whole_and_every_other_gets_a_sentence() {
     }
     text.assert_contains("\nFAIL: 0 of 14 passed\n1: n0 died\nmore:   --verbose ");
     assert_verdict_in_view(&text, 80);
-    verbose.assert_ends_with("\n1: n0 died\nreport: report.html\n");
+    assert_eq!(verbose.matches("report.html").count(), CHALLENGES.len());
 }
 
 #[test]

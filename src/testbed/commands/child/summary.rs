@@ -59,13 +59,9 @@ impl Summary {
 
     /// Like [`Summary::new`], for a run that has a result.
     pub fn completed(result: &ExplainedRun, width: usize) -> Summary {
-        let (wide, narrow) = create_layouts(width);
-        let wide = Layout {
-            is_verbose: result.options.output.verbose,
-            ..wide
-        };
+        let (wide, narrow) = create_layouts(Layout::for_stdout(&result.options), width);
         let screen = Screen {
-            problems: result.list_problems(narrow),
+            problems: result.list_problems(result.blame_stalls(), narrow),
             verdict: result.format_verdict(narrow),
             ..result.screen(wide)
         };
@@ -84,7 +80,7 @@ impl Summary {
     }
 
     fn aborted(failure: &Failure, width: usize) -> Summary {
-        let (wide, narrow) = create_layouts(width);
+        let (wide, narrow) = create_layouts(Layout::for_terminal(), width);
         let (reason, details) = failure.text.split_once('\n').unwrap_or((&failure.text, ""));
         let mut screen = Screen {
             verdict: narrow.sentence(reason),
@@ -139,6 +135,7 @@ impl Summary {
             encode_strings(self.stall_warning.as_slice()),
             encode_strings(&sections),
             Json::Bool(screen.has_more),
+            Json::Int(screen.hidden_warnings as i64),
             encode_strings(&numbers),
             encode_strings(&column.recoveries),
             Json::String(column.counts.as_str().into()),
@@ -159,6 +156,7 @@ impl Summary {
             stall_warning,
             sections,
             Json::Bool(has_more),
+            Json::Int(hidden_warnings),
             numbers,
             recoveries,
             Json::String(counts),
@@ -184,7 +182,7 @@ impl Summary {
             exits_successfully: *exits_successfully,
             figures: decode_strings(figures)?.try_into().ok()?,
             stall_warning: decode_strings(stall_warning)?.pop(),
-            screen: decode_screen(sections, *has_more)?,
+            screen: decode_screen(sections, *has_more, *hidden_warnings as usize)?,
             column: Column {
                 metrics: Metrics {
                     messages_per_op,
@@ -204,10 +202,10 @@ impl Summary {
 }
 
 /// Plain layouts for the evidence, at the terminal's full width, and for the reasons, at `width`.
-fn create_layouts(width: usize) -> (Layout, Layout) {
+fn create_layouts(terminal: Layout, width: usize) -> (Layout, Layout) {
     let wide = Layout {
         is_colored: false,
-        ..Layout::for_terminal()
+        ..terminal
     };
     (wide, Layout { width, ..wide })
 }
@@ -226,7 +224,7 @@ fn decode_strings(json: &Json<'_>) -> Option<Vec<String>> {
     items.map(|item| Some(item.as_str()?.into())).collect()
 }
 
-fn decode_screen(sections: &Json<'_>, has_more: bool) -> Option<Screen> {
+fn decode_screen(sections: &Json<'_>, has_more: bool, hidden_warnings: usize) -> Option<Screen> {
     let [figures, evidence, problems, verdict, commands] =
         decode_strings(sections)?.try_into().ok()?;
     Some(Screen {
@@ -236,6 +234,7 @@ fn decode_screen(sections: &Json<'_>, has_more: bool) -> Option<Screen> {
         verdict,
         commands,
         has_more,
+        hidden_warnings,
         paths: String::new(),
     })
 }
@@ -272,7 +271,7 @@ fn format_note(id: &str, outcome: Outcome, note: &str) -> String {
 /// Merges the screens of several runs, each given with its ID. `total` is the verdict on them all.
 ///
 /// The first run with the worst outcome gets its evidence, and its reason follows `total`. The others
-/// come before that, with only a sentence for each problem unless the screen `is_verbose`.
+/// come before that, in the same order, but without their evidence unless the screen `is_verbose`.
 pub fn merge_screens(runs: &[(&str, &Summary)], total: String, is_verbose: bool) -> Screen {
     let featured = find_featured(runs.iter().map(|(_, run)| *run));
     let mut merged = Screen {
@@ -289,20 +288,24 @@ pub fn merge_screens(runs: &[(&str, &Summary)], total: String, is_verbose: bool)
             evidence.insert_str(0, &format!("In {}:\n", paint(run.outcome.style(), id)));
         }
 
+        let is_featured = Some(index) == featured;
+        if !is_featured && !is_verbose {
+            merged.has_more |= run.outcome != Outcome::Pass && !evidence.is_empty();
+            evidence.clear();
+        }
+        merged.hidden_warnings += screen.hidden_warnings;
+
         if run.outcome == Outcome::Pass {
             merged.problems += &note(&screen.problems);
-        } else if Some(index) == featured {
+        } else if is_featured {
             merged.evidence = evidence;
             merged.problems += &note(&screen.problems);
             merged.verdict += &note(&screen.verdict);
             merged.commands += &screen.commands;
             merged.has_more |= screen.has_more;
-        } else if is_verbose {
+        } else {
             others +=
                 &(evidence + &note(&screen.problems) + &note(&screen.verdict) + &screen.commands);
-        } else {
-            others += &(note(&screen.verdict) + &note(&screen.problems) + &screen.commands);
-            merged.has_more |= !evidence.is_empty();
         }
     }
 

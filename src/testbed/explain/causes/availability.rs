@@ -113,7 +113,7 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
             );
         }
         Reason::Unread => "timed out after the testbed stopped reading the node",
-        Reason::Kill => "timed out because the testbed killed the node",
+        Reason::Kill => "timed out while the node was down",
         Reason::Pause => "timed out while the testbed had paused the node",
         Reason::Stall => "timed out while the machine was starved of CPU",
         Reason::Timeout => "timed out",

@@ -44,7 +44,7 @@ pub mod replay;
 mod set;
 pub use fields::Carriers;
 pub use set::breakdown::MessageBreakdown;
-pub use set::journey::TypicalJourney;
+pub use set::journey::Journey;
 pub use set::{Values, flights, holdings, retransmissions, wire};
 #[cfg(test)]
 pub mod tests;

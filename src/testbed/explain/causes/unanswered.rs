@@ -421,16 +421,14 @@ impl<'a> Requests<'a> {
             silence
         } else {
             let symptom = Symptom::Ignored(unread.trigger.finding_kind());
-            let mut text = self.run.describe_unread(unread) + ". ";
+            let mut text = self.run.describe_unread(unread) + ".";
             let mut shown = Vec::from_iter(self.run.find_late_message(unread));
             shown.extend(self.run.find_rejected_message(unread));
-            match late_exchange.and_then(|(request, reply)| Wakeup::find(self.run, request, reply))
+            if let Some((request, reply)) = late_exchange
+                && let Some(wakeup) = Wakeup::find(self.run, request, reply)
             {
-                Some(wakeup) => {
-                    text += &wakeup.describe(self.run);
-                    shown.extend(wakeup.messages());
-                }
-                None => text += "Later timeouts and losses may just be consequences.",
+                text += &format!(" {}", wakeup.describe(self.run));
+                shown.extend(wakeup.messages());
             }
 
             let late_id = late_exchange.map(|(request, _)| request.id);

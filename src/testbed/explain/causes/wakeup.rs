@@ -64,12 +64,9 @@ impl<'a> Wakeup<'a> {
         [self.previous, self.next, self.reply]
     }
 
-    /// Says what woke the node, and the usual reason. It follows a sentence about the late reply.
+    /// Names the line that came just before the reply. It follows a sentence about the late reply.
     pub(super) fn describe(&self, run: &Recorded<'_>) -> String {
         let (sender, kind) = (run.name(self.next.src), self.next.kind());
-        format!(
-            "That reply came as soon as the next line ({sender}'s {kind}) arrived, so the line \
-             before may have waited in a read buffer, which poll and select cannot see."
-        )
+        format!("That reply came as soon as the next line ({sender}'s {kind}) arrived.")
     }
 }

@@ -137,7 +137,7 @@ impl Tracer<'_> {
 
         let is_recovery = |event: &Event| matches!(event, Event::Healthy(to) if to == peer);
         let reason = if turn.iter().any(is_recovery) {
-            format!("probably lost while {peer} was suspect")
+            format!("{peer} is no longer suspect")
         } else if cause == ResendCause::Backoff {
             // `peer` is not a suspect, so `Backoff` is only the default cause. This probe is a
             // ping, which checks that `peer` is still alive.

@@ -31,6 +31,7 @@ use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::thread;
 use std::time::Duration;
 
+use super::backlog::Backlog;
 use super::cpu::{self, CpuUsage};
 use super::diagnosis::Diagnosis;
 use super::intake::StoppedReader;
@@ -89,7 +90,7 @@ pub struct Processes {
     /// When the engine last found no line waiting.
     caught_up_at: Instant,
     /// The periods in which it never did.
-    backlogs: Vec<Range<Instant>>,
+    backlogs: Vec<Backlog>,
     /// When the nodes' stdin pipes were last sampled.
     sampled_at: Instant,
     // The remaining fields are for restarting nodes.
@@ -303,9 +304,11 @@ impl Host for Processes {
         self.watch.find_busy_nodes()
     }
 
-    fn backlogs(&self) -> Vec<Range<Instant>> {
+    fn backlogs(&self) -> Vec<Backlog> {
         let mut backlogs = self.backlogs.clone();
-        backlogs.retain(|period| !self.watch.were_nodes_busy(period));
+        for backlog in &mut backlogs {
+            backlog.were_nodes_busy = self.watch.were_nodes_busy(&backlog.period);
+        }
         backlogs
     }
 
@@ -398,8 +401,8 @@ impl Processes {
         let now = self.now();
         if now - start >= MIN_BACKLOG {
             match self.backlogs.last_mut() {
-                Some(ongoing) if ongoing.start == start => ongoing.end = now,
-                _ => self.backlogs.push(start..now),
+                Some(ongoing) if ongoing.period.start == start => ongoing.extend_to(now),
+                _ => self.backlogs.push(Backlog::new(start..now)),
             }
         }
         Some(queued)

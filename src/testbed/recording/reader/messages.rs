@@ -187,6 +187,10 @@ impl<'a> Recorded<'a> {
                 end: self.since_begin(stall.end),
                 ..stall
             }),
+            RunEvent::Backlog(period) => {
+                let period = self.since_begin(period.start)..self.since_begin(period.end);
+                self.backlogs.push(period);
+            }
             // A node stopped reading its own stdin.
             RunEvent::UnreadInput(mut reader) if reader.node < self.nodes.len() => {
                 reader.read_until = self.since_begin(reader.read_until);

@@ -10,6 +10,7 @@ mod messages;
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -56,6 +57,8 @@ pub struct Recorded<'a> {
     pub unread: Vec<Unread>,
     /// When the machine starved a node or the testbed.
     pub stalls: Vec<Stall>,
+    /// When the testbed was behind in reading the nodes' output.
+    pub backlogs: Vec<Range<Instant>>,
     /// The nodes that had stopped reading their stdin, where the testbed could measure that.
     pub stopped_readers: Vec<StoppedReader>,
     /// The nodes that were computing or waiting for a CPU at the end, with the same proviso.
@@ -233,6 +236,19 @@ impl<'a> Recorded<'a> {
         let position = self.messages.binary_search_by_key(&sent, |it| it.sent);
         let request = position.ok().map(|index| &self.messages[index]);
         request.and_then(|it| it.dequeued).unwrap_or(sent)
+    }
+
+    /// How much of the time from `start` to `end` is a node's own doing. While the testbed stalls
+    /// or is behind, a message that the node has written may be waiting to be read.
+    pub fn time_held(&self, start: Mark, end: Mark) -> Duration {
+        let own_stalls = self.stalls.iter().filter(|stall| stall.node.is_none());
+        let delays = own_stalls.map(|stall| stall.start()..stall.end);
+        let overlap = |it: Range<Instant>| it.end.min(end.time) - it.start.max(start.time);
+        let delay = delays
+            .chain(self.backlogs.iter().cloned())
+            .map(overlap)
+            .sum();
+        (end.time - start.time).saturating_sub(delay)
     }
 
     /// Whether any node sent a message to a node or service.

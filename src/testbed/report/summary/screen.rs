@@ -5,6 +5,8 @@
 
 use std::fmt;
 
+use crate::support::words::plural;
+
 /// A command's result, in sections of whole, wrapped lines.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Screen {
@@ -19,6 +21,8 @@ pub struct Screen {
     pub commands: String,
     /// Whether `--verbose` shows more about a failure.
     pub has_more: bool,
+    /// How many warnings only `--verbose` shows.
+    pub hidden_warnings: usize,
     /// Where the run's files are.
     pub paths: String,
 }
@@ -27,8 +31,16 @@ impl fmt::Display for Screen {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}{}", self.figures, self.evidence, self.problems)?;
         write!(f, "{}{}", self.verdict, self.commands)?;
+
+        let mut more = Vec::new();
+        if self.hidden_warnings > 0 {
+            more.push(plural(self.hidden_warnings, "more warning"));
+        }
         if self.has_more {
-            writeln!(f, "more:   --verbose shows more figures and evidence")?;
+            more.push("more figures and evidence".into());
+        }
+        if !more.is_empty() {
+            writeln!(f, "more:   --verbose shows {}", more.join(", and "))?;
         }
         f.write_str(&self.paths)
     }

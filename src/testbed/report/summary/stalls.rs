@@ -16,11 +16,6 @@ impl ExplainedRun {
         self.blame_stalls().or_else(|| self.warn_about_figures())
     }
 
-    /// Whether the verdict or a warning says that stalls may explain a problem.
-    pub(super) fn are_stalls_blamed(&self) -> bool {
-        self.ranking().is_spoilt_by_stalls() || self.blame_stalls().is_some()
-    }
-
     /// Warns of more than a few brief stalls, unless values were lost. With its label, the sentence
     /// fits one line of 80 columns.
     pub fn warn_about_figures(&self) -> Option<String> {
@@ -40,7 +35,7 @@ impl ExplainedRun {
     }
 
     /// Says which problem the stalls may explain, unless the verdict itself is about them.
-    pub(super) fn blame_stalls(&self) -> Option<String> {
+    pub fn blame_stalls(&self) -> Option<String> {
         let ranking = self.ranking();
         if ranking.is_spoilt_by_stalls() {
             return None;
@@ -84,10 +79,15 @@ impl ExplainedRun {
         let load = self
             .describe_slow_clients()
             .filter(|_| self.options.maelstrom);
-        let reasons: Vec<String> = [self.describe_stalls(), backlog, load]
-            .into_iter()
-            .flatten()
-            .collect();
+        let reasons: Vec<String> = [
+            self.describe_overload(),
+            self.describe_stalls(),
+            backlog,
+            load,
+        ]
+        .into_iter()
+        .flatten()
+        .collect();
         format!(
             "{}. That can make replies late and values go missing, so rerun on an idle machine",
             reasons.join(", and ")

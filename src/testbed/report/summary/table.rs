@@ -28,7 +28,7 @@ pub struct Metrics {
     pub availability: Option<f64>,
     /// How many deltas were retransmitted. Only `partition` shows it.
     pub retransmitted: Option<f64>,
-    /// The bytes between nodes per operation. Only `efficient` shows it.
+    /// The bytes between nodes per operation. Only `efficient` and `challenges` show it.
     pub bytes_per_op: Option<f64>,
 }
 
@@ -82,19 +82,18 @@ const LIMITED_ROWS: [LimitedRow; 3] = [
 
 impl ExplainedRun {
     fn metrics(&self) -> Metrics {
-        let only_in = |job, count: Option<u64>| {
-            count
-                .filter(|_| self.options.job == job)
-                .map(|it| it as f64)
-        };
+        let job = self.options.job;
+        let retransmitted = self.retransmissions().filter(|_| job == Job::Partition);
+        let shows_bytes = matches!(job, Job::Efficient | Job::Challenge(_));
+        let bytes = self.bytes_per_op().filter(|_| shows_bytes);
 
         Metrics {
             messages_per_op: self.messages_per_op,
             median: self.stable_latency.map(|latency| latency.median as f64),
             maximum: self.stable_latency.map(|latency| latency.max as f64),
             availability: self.availability,
-            retransmitted: only_in(Job::Partition, self.retransmissions()),
-            bytes_per_op: only_in(Job::Efficient, self.bytes_per_op()),
+            retransmitted: retransmitted.map(|count| count as f64),
+            bytes_per_op: bytes.map(|count| count as f64),
         }
     }
 

@@ -26,6 +26,7 @@ impl ExplainedRun {
         Screen {
             figures: String::new(),
             has_more: false,
+            hidden_warnings: 0,
             ..self.screen(layout)
         }
         .to_string()
@@ -641,7 +642,7 @@ fn a_flood_fails_however_busy_the_machine_is() {
 }
 
 #[test]
-fn a_run_that_proves_too_little_keeps_the_warning_that_says_why() {
+fn a_run_that_proves_too_little_counts_its_stricter_warning() {
     let mut verdict = Verdict::default();
     verdict.problems.add_stricter("T1 read no integer".into());
     let options = run_options("test -w txn-rw-register --bin ./node");
@@ -649,6 +650,6 @@ fn a_run_that_proves_too_little_keeps_the_warning_that_says_why() {
     run.result.validity = Validity::NotValid;
     run.result.lacks_evidence = true;
 
-    run.report(BRIEF)
-        .assert_contains("warning: stricter than Maelstrom: T1 read no integer\n");
+    assert_eq!(run.screen(BRIEF).hidden_warnings, 1);
+    run.text().assert_contains("T1 read no integer");
 }

@@ -19,17 +19,14 @@ impl ExplainedRun {
 
     /// The sections of the [report](Self::report).
     pub fn screen(&self, layout: Layout) -> Screen {
-        let stalls = self
-            .warn_about_figures()
-            .filter(|_| !self.are_stalls_blamed());
-        let stalls = stalls.map_or(String::new(), |text| layout.warning(&text));
         Screen {
             figures: self.figures(layout),
             evidence: self.evidence(layout),
-            problems: stalls + &self.list_problems(layout),
+            problems: self.list_problems(self.stall_warning(), layout),
             verdict: self.format_verdict(layout),
             commands: self.suggest_commands(layout),
             has_more: self.fails() && !layout.is_verbose && !self.options.maelstrom,
+            hidden_warnings: self.list_hidden_warnings(layout).len(),
             paths: String::new(),
         }
     }
@@ -91,15 +88,21 @@ impl ExplainedRun {
     /// What is wrong with the nodes' replies, although Maelstrom would tolerate it.
     pub(super) fn notes_on_replies(&self) -> Vec<String> {
         let mut notes = self.unusable_replies();
-        let stricter = self.stricter_notes();
+        notes.retain(|note| !self.is_ranked(note));
         // A passing run shows these as warnings instead.
         if self.fails() {
-            let label = |note| format!("stricter than Maelstrom: {note}");
-            notes.extend(stricter.iter().map(label));
+            notes.extend(self.label_stricter_notes());
         }
-
-        notes.retain(|note| !self.is_ranked(note));
         notes
+    }
+
+    /// The violations of rules that Maelstrom lacks, unless they are among the run's problems.
+    pub(super) fn label_stricter_notes(&self) -> Vec<String> {
+        let notes = self.stricter_notes().into_iter();
+        notes
+            .filter(|note| !self.is_ranked(note))
+            .map(|note| format!("stricter than Maelstrom: {note}"))
+            .collect()
     }
 }
 

@@ -45,13 +45,16 @@ impl ExplainedRun {
         format!("{}: {summary}", self.outcome().label())
     }
 
-    /// The warnings, and a `problem:` line for each reason but the verdict's.
-    pub fn list_problems(&self, layout: Layout) -> String {
-        let mut warnings = Vec::from_iter(self.blame_stalls());
+    /// The warnings, beginning with the one about `stalls`, and a `problem:` line for each reason
+    /// but the verdict's.
+    pub fn list_problems(&self, stalls: Option<String>, layout: Layout) -> String {
+        let mut warnings = Vec::from_iter(stalls);
         warnings.extend(self.warnings());
         if self.fails() {
             warnings.extend(self.notes_on_replies());
         }
+        let hidden = self.list_hidden_warnings(layout);
+        warnings.retain(|warning| !hidden.contains(warning));
         let mut text: String = warnings.iter().map(|it| layout.warning(it)).collect();
 
         let (_, problems) = self.reasons();
@@ -62,6 +65,14 @@ impl ExplainedRun {
                 .map(|it| layout.labeled(style, "problem", &it.text)),
         );
         text
+    }
+
+    /// The warnings that wait for `--verbose`, so that they do not bury the cause of a failure.
+    pub(super) fn list_hidden_warnings(&self, layout: Layout) -> Vec<String> {
+        if layout.is_verbose || !self.fails() {
+            return Vec::new();
+        }
+        self.list_minor_warnings()
     }
 
     /// The verdict's label and sentence.
@@ -97,12 +108,7 @@ impl ExplainedRun {
             return None;
         }
 
-        if self.fails_by_last_partition {
-            let text = "The last partition can explain all the missing data. It outlasts the \
-                        requests, which is stricter than Fly.io's run. For the official one:";
-            let command = self.options.official_command();
-            Some(format!("{}test:   {command}\n", layout.indented(text)))
-        } else if self.lacks_evidence && self.is_available() {
+        if self.lacks_evidence && self.is_available() {
             let text = "Maelstrom would accept this run anyway, because its rules are less strict.";
             Some(layout.indented(text))
         } else if self.verdict.may_pass_maelstrom && !self.options.is_strict() {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::run::options::Job;
+use crate::run::result::Metric;
 use crate::support::words::{duration, plural};
 use crate::workloads::FindingKind;
 use crate::world::nemesis::FaultType;
@@ -38,11 +39,7 @@ impl ExplainedRun {
             }
         }
 
-        // Warn about a low rate of requests, and pass on the checker's warnings, unless another
-        // sentence in the report already covers them.
-        if !self.is_low_rate_covered() {
-            warnings.extend(self.describe_slow_clients());
-        }
+        // Pass on the checker's warnings, unless another sentence already covers them.
         let from_checker = self.verdict.warnings.iter();
         warnings.extend(from_checker.filter(|it| !self.is_covered(it)).cloned());
 
@@ -53,6 +50,20 @@ impl ExplainedRun {
             warnings.extend(self.describe_missing_last_partition());
         }
         warnings.extend(self.describe_failed_requests());
+        warnings.extend(self.warn_about_coverage());
+        warnings
+    }
+
+    /// The warnings of the kinds that matter little once a run has failed: about the rate that the
+    /// clients managed, what the faults did not cover, and the rules that Maelstrom lacks.
+    pub(super) fn list_minor_warnings(&self) -> Vec<String> {
+        [self.warn_about_coverage(), self.label_stricter_notes()].concat()
+    }
+
+    /// Warns of a load or of faults that tested less than was asked for.
+    fn warn_about_coverage(&self) -> Vec<String> {
+        let rate = self.describe_slow_clients();
+        let mut warnings = Vec::from_iter(rate.filter(|_| !self.is_low_rate_stated()));
         warnings.extend(self.describe_harmless_partitions());
         warnings
     }
@@ -62,15 +73,11 @@ impl ExplainedRun {
         self.ranking().delays.replies && !self.counts.timeouts.is_empty()
     }
 
-    /// Whether another sentence already states or explains a low rate of requests.
-    fn is_low_rate_covered(&self) -> bool {
-        // The verdict or a warning then describes the delay. On Maelstrom, that includes the rate.
+    /// Whether the verdict or a warning describes a delay on Maelstrom, which includes the rate.
+    fn is_low_rate_stated(&self) -> bool {
         let is_delay_described = self.ranking().is_spoilt_by_stalls()
             || (self.has_timeouts_from_stalls() && !self.fails());
-        let is_stated = self.options.maelstrom && is_delay_described;
-        // A node stopped reading its input, or the nodes were flooded.
-        let is_explained = self.input_cause().is_some();
-        is_stated || is_explained
+        self.options.maelstrom && is_delay_described
     }
 
     /// Whether another sentence already covers this warning from the checker. A cause or a delay
@@ -157,8 +164,7 @@ impl ExplainedRun {
         let has_partitions =
             options.faults.types.contains(&FaultType::Partition) && !options.maelstrom;
         if self.counts.is_minority_unwritten {
-            let text = "the nodes that the last partition cut off got no write meanwhile; raise \
-                        --rate or --concurrency";
+            let text = "the nodes that the last partition cut off got no write meanwhile";
             return Some(text.into());
         }
         if !has_partitions || self.counts.separations > 0 {
@@ -196,14 +202,14 @@ impl ExplainedRun {
 
         let count = self.messages_per_op?;
         // A missed limit has its own sentence and breakdown.
-        let is_said = self.ranking().has(FindingKind::TooManyMessages);
-        (self.has_excess_messages() && !is_said).then(|| {
-            let breakdown = self.breakdown.as_ref();
-            breakdown.map_or(
-                format!("{count:.0} messages per operation"),
-                ToString::to_string,
-            )
-        })
+        let mut metrics = self.missed_checks().into_iter().map(|check| check.metric);
+        if !self.has_excess_messages() || metrics.any(|it| it == Metric::Messages) {
+            return None;
+        }
+
+        let is_counted = self.ranking().has(FindingKind::TooManyMessages);
+        let count = (!is_counted).then(|| format!("{count:.0} messages per operation"));
+        self.breakdown.as_ref().map(ToString::to_string).or(count)
     }
 
     /// Warns if the clients fell far short of the requested rate, as the run then tests less than
@@ -238,13 +244,8 @@ impl ExplainedRun {
 
         let times = kinds.iter().flat_map(|kind| &kind.latency);
         let mean = times.clone().sum::<Duration>() / times.count().max(1) as u32;
-        let advice = match self.options.job {
-            Job::Challenge(_) => "",
-            _ => ". Use --concurrency 4n for four clients per node",
-        };
         format!(
-            "each client waits for a reply before its next request, and replies took {} on \
-             average{advice}",
+            "each client waits for a reply before its next request, and replies took {} on average",
             duration(mean)
         )
     }

@@ -261,7 +261,6 @@ impl<'a> Engine<'a> {
 
     /// Counts and records the machine's stalls since the load began.
     fn record_stalls(&mut self) -> Result<(), Failure> {
-        self.counts.backlogs = self.host.backlogs();
         self.counts.cpu = self.host.cpu_usage();
         self.counts.final_start = self.clients.final_start;
         self.counts.stalls = self.host.stalls();
@@ -272,6 +271,20 @@ impl<'a> Engine<'a> {
         for &stall in &self.counts.stalls {
             self.recording
                 .record(self.host.now(), RunEvent::Stall(stall))?;
+        }
+        self.record_backlogs()
+    }
+
+    /// Counts and records the periods in which the testbed was behind with the nodes' output.
+    fn record_backlogs(&mut self) -> Result<(), Failure> {
+        for backlog in self.host.backlogs() {
+            let event = RunEvent::Backlog(backlog.period.clone());
+            self.recording.record(self.host.now(), event)?;
+
+            self.counts.overload += backlog.work;
+            if !backlog.were_nodes_busy {
+                self.counts.backlogs.push(backlog.period);
+            }
         }
         Ok(())
     }

@@ -36,25 +36,7 @@ impl Options {
         words.extend(self.output.typed.iter().map(String::as_str));
         let seed = self.seed.to_string();
         words.extend(["--seed", &seed]);
-        self.complete_command(words)
-    }
 
-    /// The `test` command for a challenge with partitions, which has Maelstrom's random ones.
-    pub fn official_command(&self) -> String {
-        let settings = format!(
-            "test -w {} --node-count {} --time-limit {} --rate {} --latency {} --nemesis partition",
-            self.workload.name(),
-            self.nodes.count,
-            self.load.time_limit.as_secs(),
-            self.load.rate,
-            self.network.latency.as_millis()
-        );
-        let typed = self.output.typed.iter().map(String::as_str);
-        self.complete_command(settings.split(' ').chain(typed).collect())
-    }
-
-    /// Puts the program before these words and the node's arguments after them, for a shell.
-    fn complete_command<'a>(&'a self, mut words: Vec<&'a str>) -> String {
         if !self.nodes.args.is_empty() {
             words.push("--");
             words.extend(self.nodes.args.iter().map(String::as_str));

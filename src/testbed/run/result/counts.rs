@@ -216,6 +216,8 @@ pub struct Counts {
     /// The periods when the testbed could not keep up with the nodes' output, although they left
     /// it enough CPU time.
     pub backlogs: Vec<Range<Instant>>,
+    /// For how long the testbed worked on the nodes' output without catching up.
+    pub overload: Duration,
     /// A sentence about output without a line break, if a node with timeouts left any at the end.
     pub unfinished_line: Option<String>,
     /// `None` for nodes in memory, and where it cannot be measured.

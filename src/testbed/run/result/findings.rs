@@ -85,6 +85,7 @@ impl RunResult {
         let options = &self.options;
         let rule = match options.job {
             Job::Efficient => "efficient".into(),
+            Job::Challenge(_) => "the challenge".into(),
             _ => format!("--availability {}", options.availability_name()?),
         };
 

@@ -88,8 +88,9 @@ impl RunResult {
     pub fn ranking(&self) -> Ranking {
         let mut ranking = Ranking::new(self.findings(), &self.delays());
         let cpu = self.counts.cpu.as_ref();
-        if cpu.is_some_and(|cpu| cpu.is_bottleneck()) {
-            ranking.lead_with_messages();
+        let overload = self.describe_overload();
+        if overload.is_some() || cpu.is_some_and(|cpu| cpu.is_bottleneck()) {
+            ranking.lead_with_messages(overload);
         }
         ranking
     }

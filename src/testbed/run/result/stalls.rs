@@ -28,6 +28,9 @@ use crate::workloads::FindingKind;
 /// services can take dozens, and so can periodic full-state exchange among a few nodes.
 const MAX_NORMAL_MESSAGES: f64 = 100.0;
 
+/// So few messages per operation are not what overloads the testbed. Even challenge 3e allows them.
+const MAX_HARMLESS_MESSAGES: f64 = 20.0;
+
 /// The load is low if the clients reach less than this share of the requested rate.
 const MIN_RATE_FRACTION: f64 = 0.5;
 
@@ -238,6 +241,14 @@ impl RunResult {
 
     fn requested_operations(&self) -> f64 {
         self.options.load.rate * self.options.load.time_limit.as_secs_f64()
+    }
+
+    /// Gives the number of the nodes' messages, if the testbed could not keep up with them.
+    pub fn describe_overload(&self) -> Option<String> {
+        let count = self.messages_per_op?;
+        (count > MAX_HARMLESS_MESSAGES && self.counts.overload >= LONG_DELAY).then(|| {
+            format!("the testbed could not route {count:.0} messages per operation in time")
+        })
     }
 
     /// Whether the nodes sent far more messages than any protocol needs.

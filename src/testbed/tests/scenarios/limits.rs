@@ -6,6 +6,7 @@ use crate::explain::ExplainedRun;
 use crate::nodes::cpu::{CpuUsage, NodeUsage};
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
+use crate::run::options::Job;
 use crate::run::result::{Finding, Quantiles, RunResult};
 use crate::run::{ProgressLine, run_virtual};
 use crate::test_text::Text;
@@ -24,14 +25,13 @@ fn run_edited(args: &str, edit: impl FnOnce(&mut RunResult)) -> ExplainedRun {
 }
 
 #[test]
-fn too_many_hops_name_the_challenge_and_the_topology() {
+fn a_long_route_is_shown_with_the_topology() {
     let run = run_edited("--bin flood --topology line --time-limit 10", |_| ());
     run.verdict_line()
         .assert_starts_with("FAIL: misses 3d and 3e: median latency of ");
     run.missed_limits[0].assert_contains_all(&[
-        "a typical value took 1",
-        "0.0 ms held per hop",
-        "The hops alone are too many for 3d and 3e",
+        " is typical: ",
+        " 0.0 ms held",
         "the suggested topology, line;",
     ]);
 }
@@ -56,11 +56,10 @@ fn a_run_that_meets_one_challenge_says_so() {
 }
 
 #[test]
-fn the_hops_are_not_blamed_for_a_hubs_batches() {
+fn a_hubs_batches_do_not_count_as_time_on_the_wire() {
     let run = run_edited("--within-ms 4000 --time-limit 8", |_| ());
     let latency = &run.missed_limits[0];
-    latency.assert_contains_all(&["took 2 hops", "200 ms on the wire"]);
-    latency.assert_lacks("hops alone");
+    latency.assert_contains_all(&["2 hops", "200 ms on the wire", "mostly in n0"]);
     latency.assert_lacks("Reads went on");
 }
 
@@ -72,17 +71,36 @@ fn a_high_maximum_is_explained_by_the_slowest_values() {
     });
     let stable = run.verdict.stable.iter();
     let slow = stable.filter(|value| value.latency_ms() >= 600).count();
-    let start = format!("the {slow} slowest values typically took 8 hops");
-    run.missed_limits[0].assert_starts_with(&start);
+    run.missed_limits[0].assert_contains(&format!(" {slow} slowest"));
+
+    let example = run
+        .verdict
+        .stable
+        .iter()
+        .find(|it| Some(it.value) == run.late_value);
+    assert!(example.unwrap().latency_ms() >= 600);
+}
+
+/// A run of `flood` whose final reads timed out, after `edit` has changed its result.
+fn run_without_final_reads(edit: impl FnOnce(&mut RunResult)) -> ExplainedRun {
+    run_edited("--bin flood", |result| {
+        let timeouts = Finding::new(FindingKind::NoFinalReply, "no final read succeeded");
+        result.problems.push(timeouts);
+        edit(result);
+    })
+}
+
+fn leading_kind(run: &ExplainedRun) -> FindingKind {
+    run.ranking().kinds().next().unwrap()
 }
 
 #[test]
-fn under_overload_the_messages_lead_and_not_their_consequences() {
-    let verdict = |seconds| {
-        let run = run_edited("--bin flood", |result| {
-            let timeouts = Finding::new(FindingKind::NoFinalReply, "no final read succeeded");
-            result.problems.push(timeouts);
-
+fn the_messages_lead_if_the_nodes_fill_the_cpus() {
+    for (seconds, kind) in [
+        (0, FindingKind::NoFinalReply),
+        (1, FindingKind::TooManyMessages),
+    ] {
+        let run = run_without_final_reads(|result| {
             let (used, waited) = (Duration::from_secs(seconds), Duration::ZERO);
             result.counts.cpu = Some(CpuUsage {
                 nodes: vec![NodeUsage { used, waited }; 25],
@@ -90,13 +108,45 @@ fn under_overload_the_messages_lead_and_not_their_consequences() {
                 processors: 2,
             });
         });
-        (run.verdict_line(), run.missed_limits[1].contains("CPUs"))
+        assert_eq!(leading_kind(&run), kind);
+    }
+}
+
+#[test]
+fn the_messages_lead_if_they_overload_the_testbed() {
+    for job in [Job::Efficient, Job::Test] {
+        let run = |per_op, overload_ms| {
+            run_without_final_reads(|result| {
+                result.options.job = job;
+                result.messages_per_op = Some(per_op);
+                result.counts.overload = Duration::from_millis(overload_ms);
+            })
+        };
+
+        let overloaded = run(300.0, 5000);
+        assert_eq!(leading_kind(&overloaded), FindingKind::TooManyMessages);
+        assert_eq!(
+            overloaded.late_value, None,
+            "no time is put down to the nodes"
+        );
+        assert_eq!(leading_kind(&run(300.0, 100)), FindingKind::NoFinalReply);
+        assert_eq!(leading_kind(&run(5.0, 5000)), FindingKind::NoFinalReply);
+    }
+}
+
+#[test]
+fn an_overload_fails_no_run_and_hides_no_wrong_reply() {
+    let run = |problem: Option<Finding>| {
+        run_edited("--bin flood", |result| {
+            result.options.job = Job::Test;
+            result.counts.overload = Duration::from_secs(5);
+            result.problems.extend(problem);
+        })
     };
 
-    let ((idle, is_idle_blamed), (overloaded, is_blamed)) = (verdict(0), verdict(1));
-    idle.assert_starts_with("FAIL: no final read");
-    overloaded.assert_starts_with("FAIL: misses 3d: ");
-    assert!(is_blamed && !is_idle_blamed);
+    assert!(run(None).passes());
+    let wrong = run(Some(Finding::new(FindingKind::WrongReply, "a wrong reply")));
+    assert_eq!(leading_kind(&wrong), FindingKind::WrongReply);
 }
 
 #[test]
@@ -122,6 +172,6 @@ fn a_challenge_that_only_the_maximum_misses_is_explained_too() {
     let run = run_edited("--bin flood --topology line --time-limit 10", |result| {
         result.stable_latency = Some(Quantiles::from_array([0, 500, 900, 900, 2396]));
     });
-    run.missed_limits[0].assert_starts_with("a typical value took ");
-    run.missed_limits[1].assert_contains(" slowest value");
+    run.missed_limits[0].assert_contains(" is typical: ");
+    run.missed_limits[1].assert_contains(" slowest");
 }

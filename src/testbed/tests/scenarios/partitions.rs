@@ -102,10 +102,6 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
                 is_caught,
                 "a node that sends only once should lose values in challenge {id} with seed {seed}"
             );
-            assert!(
-                !broken.fails_by_last_partition,
-                "the first one costs values too"
-            );
             for bin in ["--bin star", ""] {
                 let correct = run_built_in(&options(bin));
                 let verdict = correct.verdict_line();

@@ -17,7 +17,8 @@
 //! receives. We search these too before claiming that an item was never retransmitted.
 //!
 //! Finally, every item in a node's final read must have been delivered to that node. If too many
-//! were not, the items must use another encoding, such as a bitmap, and all fields are discarded.
+//! were not, the nodes use another encoding, such as a bitmap, or make items up. No field then
+//! counts as carrying them, and only the mentions remain.
 //!
 //! [`scan`] finds the fields and their numbers, and [`rules`] narrows them down.
 
@@ -32,8 +33,8 @@ use crate::recording::reader::{Party, Recorded};
 use crate::recording::shown::Shown;
 use crate::workloads::Mark;
 
-/// The fraction of items in final reads that may have arrived in another encoding. Above it, all
-/// fields are discarded.
+/// The fraction of items in final reads that may have arrived in another encoding. Above it, no
+/// field counts as carrying items.
 const MAX_UNEXPLAINED: f64 = 0.1;
 
 /// The path segment for any element of a list.
@@ -301,7 +302,7 @@ impl<'a> Search<'a> {
     /// all the rules.
     ///
     /// An item is *unexplained* if a node's final read has it, although neither a client nor a
-    /// candidate delivered it to that node. If too many are, the result lists no messages.
+    /// candidate delivered it to that node. If too many are, the result lists only mentions.
     fn carriers(mut self) -> Carriers {
         let mut has_arrived = vec![vec![false; self.items.len()]; self.run.nodes.len()];
         for (_, node, item) in self.deliveries() {
@@ -316,8 +317,6 @@ impl<'a> Search<'a> {
         if unexplained as f64 > received.len() as f64 * MAX_UNEXPLAINED {
             for field in &mut self.fields {
                 field.is_candidate = false;
-                field.is_mention = false;
-                field.is_reference = false;
             }
         }
 

@@ -22,7 +22,9 @@ const LONG_WAIT: f64 = 0.9;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Handover {
     pub sent: Mark,
-    /// How long the sender had had the value.
+    /// When the sender got the value.
+    since: Mark,
+    /// How long the sender [held](super::route) it.
     pub wait: Duration,
 }
 
@@ -52,11 +54,12 @@ impl Values<'_> {
         (is_growing && last >= MIN_BACKLOG).then_some([first, last])
     }
 
-    /// The last value that `node` passed on, if it was still working through old ones at `end`.
-    pub(super) fn find_backlog_at(&self, node: usize, end: Mark) -> Option<Handover> {
+    /// The last value that `node` passed on, if at `end` it was still working through those that it
+    /// had got before `arrival`.
+    pub(super) fn find_backlog(&self, node: usize, arrival: Mark, end: Mark) -> Option<Handover> {
         let last = *self.handovers().get(&node)?.last()?;
         let is_recent = end.time - last.sent.time < MIN_BACKLOG;
-        (is_recent && last.wait >= MIN_BACKLOG).then_some(last)
+        (is_recent && last.since < arrival && last.wait >= MIN_BACKLOG).then_some(last)
     }
 
     fn handovers(&self) -> &Handovers {
@@ -68,9 +71,9 @@ impl Values<'_> {
                     if let Some((src, _)) = message.link()
                         && let Some(since) = spread.arrived_at(src)
                     {
-                        let (sent, wait) = (message.sent, message.sent.time - since.time);
+                        let (sent, wait) = (message.sent, self.run.time_held(since, message.sent));
                         let handovers = by_node.entry(src).or_default();
-                        handovers.push(Handover { sent, wait });
+                        handovers.push(Handover { sent, since, wait });
                     }
                 }
             }
@@ -111,7 +114,7 @@ mod tests {
     #[test]
     fn a_value_that_is_still_queued_is_not_called_never_sent() {
         let behind = conclusion(&send_at(&[1000, 2000, 3000, 4000, 5000]));
-        behind.assert_contains("n0 received it at 0.006 s, but had fallen behind");
+        behind.assert_contains("older values");
         behind.assert_lacks("had not sent");
 
         conclusion(&send_at(&[10, 20, 30, 40, 1500])).assert_contains("but had not sent it");

@@ -89,13 +89,11 @@ impl<'a> Spread<'a> {
             return fail("no messages between nodes", text);
         }
 
-        // If values travel in an encoding that we cannot read, "never sent" could be false. So
-        // only quote the next message that the origin sent.
+        // If any values travel in an encoding that we cannot read, "never sent" could be false.
         if !self.values.are_recognised() {
-            let next = self.describe_next(self.origin, None, self.operation.begun);
             let text = format!(
-                "it is missing from {names}. Its path is unknown, because the testbed cannot \
-                 find the values in these nodes' messages.{next}"
+                "it is missing from {names}.{}",
+                self.describe_partial_path()
             );
             return fail("lost for a reason that is not known", text);
         }
@@ -106,6 +104,30 @@ impl<'a> Spread<'a> {
 
         // Follow the messages towards each node that lacks the value, and report the clearest case.
         self.explain_best_lead(&names)
+    }
+
+    /// Describes a dropped message with the value to a node that is missing it, or else the
+    /// origin's next message, and says why the testbed cannot tell more.
+    fn describe_partial_path(&self) -> String {
+        let attempts = |node: &usize| self.messages_to(*node, &self.mentions);
+        let describe_drop = |message: &Message<'_>| {
+            let DropCause { subject, past, .. } = self.find_drop(message)?;
+            let (src, sent) = (self.run.name(message.src), self.describe_sent(message));
+            Some(format!(" {src} sent {sent}, but {subject} {past} it."))
+        };
+        let dropped = self
+            .missing
+            .iter()
+            .flat_map(attempts)
+            .find_map(describe_drop);
+        let seen =
+            dropped.unwrap_or_else(|| self.describe_next(self.origin, None, self.operation.begun));
+
+        let why = match self.values.carriers.unexplained {
+            0 => "the testbed recognises no values in the nodes' messages",
+            _ => "the nodes return values that the testbed did not see arrive",
+        };
+        format!("{seen} The rest of its path is unknown, because {why}.")
     }
 
     /// The first period in which the testbed ignored the output of a node that had the value.
@@ -388,11 +410,11 @@ impl<'a> Spread<'a> {
             explanation: conclude(Some(failure), text, &[peer]),
         };
         let end = self.last_reads[&node].begun;
-        if let Some(last) = self.values.find_backlog_at(peer, end) {
+        if let Some(last) = self.values.find_backlog(peer, arrival.at, end) {
             let (sent, wait) = (seconds(last.sent.time), duration(last.wait));
             let text = format!(
-                "{name} received it at {at}, but had fallen behind: at {sent}, it was still \
-                 passing on a value that it had held for {wait}."
+                "{name} received it at {at}. At {sent} it was still sending older values, the \
+                 last of which it had held for {wait}."
             );
             return lead("still queued at the end", text);
         }

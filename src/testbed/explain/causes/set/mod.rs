@@ -28,7 +28,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hubcast::json::Json;
-use hubcast::time::Instant;
 
 use super::fields::{Carriers, Item, Read, find_carriers};
 use super::replay::replay;
@@ -159,26 +158,6 @@ impl<'a> Values<'a> {
     /// The (sender, receiver) pairs that exchanged values.
     pub fn links(&self) -> impl Iterator<Item = (usize, usize)> {
         self.links.iter().copied()
-    }
-
-    /// Whether the partition that began at `start` accounts for the loss of a value: it was sent or
-    /// dropped since then, and did not get to the nodes that lack it before their last reads.
-    pub fn is_lost_to_partition(&self, number: i64, start: Instant) -> bool {
-        let Ok(index) = self.items.binary_search_by_key(&number, |it| it.number) else {
-            return false;
-        };
-        let spread = self.spread(index);
-
-        let mut drops = spread
-            .messages(&spread.mentions)
-            .filter_map(|it| it.dropped);
-        let has_met_it =
-            spread.operation.begun.time >= start || drops.any(|(at, _)| at.time >= start);
-        let is_unreached = |node: &usize| {
-            let arrival = spread.arrived_at(*node);
-            arrival.is_none_or(|at| at > spread.last_reads[node].begun)
-        };
-        has_met_it && spread.missing.iter().all(is_unreached)
     }
 
     /// What to call the last reads of `nodes`: they are not final if a later one failed.

@@ -1,8 +1,8 @@
 //! The hops by which a value reached a node, and how long each sender held it.
 //!
 //! A node *holds* a value from when it is given it until it sends it on. So the time that a client's
-//! request waits in the testbed is not held, and neither is a trip to another node and back, as when
-//! a value goes to a root first and then down a tree.
+//! request or the node's output waits in the testbed is not held, and neither is a trip to another
+//! node and back, as when a value goes to a root first and then down a tree.
 
 use std::time::Duration;
 
@@ -21,10 +21,6 @@ pub(super) struct Step {
 }
 
 impl Step {
-    pub fn time_held(&self) -> Duration {
-        self.sent.time - self.source.at.time
-    }
-
     pub fn time_on_wire(&self) -> Duration {
         self.arrived.time - self.sent.time
     }

@@ -293,12 +293,20 @@ fn shows_a_sample_message_if_no_value_is_recognised() {
         900 c0 n0 read [[6,6]]
         900 c1 n1 read []
     "#;
-    check(
-        text,
-        "it is missing from n1. Its path is unknown, because the testbed cannot find the values in \
-         these nodes' messages. n0's next message was `merge` {\"from\":\"n0\",\"elements\":{}} to n1 \
-         at 0.200 s.",
-    );
+    conclusion(text).assert_contains_all(&["recognises no values", "`merge`", "0.200 s"]);
+}
+
+#[test]
+fn a_drop_is_shown_although_the_nodes_return_values_that_never_arrived() {
+    let text = r#"
+        100 c0 n0 broadcast 5
+        200 c0 n0 broadcast 6
+        200 n0 n1 loss {"type":"copy","message":6}
+        900 c0 n0 read [[5,6]]
+        900 c1 n1 read [[5,5]]
+    "#;
+    let conclusion = conclusion(text);
+    conclusion.assert_contains_all(&[r#"{"message":6}"#, "dropped", "did not see arrive"]);
 }
 
 #[test]

@@ -205,7 +205,7 @@ impl Spread<'_> {
             let ends = outages.filter_map(|outage| outage.end.filter(|at| *at < message.sent));
             ends.fold(step.source.at, Mark::max)
         });
-        let held = held_since.map_or(Duration::ZERO, |at| message.sent.time - at.time);
+        let held = held_since.map_or(Duration::ZERO, |at| self.run.time_held(at, message.sent));
         if held < MIN_HOLD {
             String::new()
         } else {
@@ -397,8 +397,7 @@ impl Spread<'_> {
             let text = format!("all nodes returned it; {name} was last, and got it from a client.");
             return conclude(None, text, &[self.origin, node]);
         }
-        let text = "all nodes returned it. Its path is unknown, because the testbed cannot find the \
-                    values in these nodes' messages.";
+        let text = "all nodes returned it, but the testbed did not see it arrive.";
         harmless(text.into())
     }
 

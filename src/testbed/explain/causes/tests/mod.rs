@@ -204,11 +204,7 @@ fn a_small_counter_is_not_mistaken_for_values() {
         )
     });
     let explanation = explanation(&lines.collect::<String>(), "2");
-    assert_eq!(
-        explanation.conclusion,
-        "all nodes returned it. Its path is unknown, because the testbed cannot find the values in \
-         these nodes' messages."
-    );
+    assert_eq!((explanation.failure, explanation.nodes), (None, vec![0]));
 }
 
 #[test]
@@ -330,7 +326,7 @@ fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
     assert_eq!(
         explanation(text, "errors").conclusion,
         "2 of 3 read requests to n0 timed out, all sent during the partition from 0.100 s to \
-         0.500 s. 1 of 1 read requests to n1 timed out because the testbed killed the node."
+         0.500 s. 1 of 1 read requests to n1 timed out while the node was down."
     );
 }
 

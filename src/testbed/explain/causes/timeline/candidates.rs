@@ -251,7 +251,8 @@ impl Clues {
         } else if self.is_dropped {
             self.has_value && self.informs_focus
         } else {
-            self.has_value || self.informs_focus
+            // If the problem is about a key, a message without it is about something else.
+            self.has_value || (self.informs_focus && (self.has_key || focus.keys.is_empty()))
         }
     }
 

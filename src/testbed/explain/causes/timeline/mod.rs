@@ -28,6 +28,7 @@ use crate::support::terminal;
 use crate::support::words::{list, plural, seconds};
 pub use body::{describe as describe_fields, shorten_json};
 pub use exchanges::{Exchanges, count_kinds};
+use ledger::Note;
 pub use ledger::{Key, key_of};
 
 /// The maximum number of messages in a timeline.
@@ -64,6 +65,9 @@ pub struct Focus<'a> {
     pub followed: Vec<Key>,
     /// Facts derived only from the history.
     pub facts: Vec<String>,
+    /// Whether the result is too high. Stale replies and overwritten values, which only lose data,
+    /// are then not pointed out.
+    pub is_too_high: bool,
 }
 
 impl<'a> Focus<'a> {
@@ -78,6 +82,11 @@ impl<'a> Focus<'a> {
     /// Each operation's node.
     pub fn nodes(&self) -> impl Iterator<Item = usize> {
         self.operations.iter().filter_map(|each| each.node)
+    }
+
+    /// The ledger's note on a message, if it can bear on the problem.
+    fn note<'e>(&self, exchanges: &'e Exchanges<'_>, index: usize) -> Option<&'e Note> {
+        exchanges.ledger().note(index).filter(|_| !self.is_too_high)
     }
 
     /// Whether a service's key is in `followed`, or contains a key in focus, as `log-7` contains 7.
@@ -167,7 +176,7 @@ impl Timeline {
         // The facts that are specific to these rows come first: that `seq-kv` may return old
         // values, that a node replied without contacting anyone, and any that the caller supplied.
         let mut facts = Vec::new();
-        if shown.iter().any(|&index| run.messages[index].is_stale) {
+        if !focus.is_too_high && shown.iter().any(|&index| run.messages[index].is_stale) {
             facts.push(STALE_READS.into());
         }
         facts.extend(describe_local_reply(exchanges, focus));

@@ -129,7 +129,7 @@ fn add_delivery_notes(
     // 7 with a lower number".
     let has_key_in_focus = || key_of(run, index).is_some_and(|key| focus.follows(&key));
     if message.is_stale || has_key_in_focus() {
-        notes.extend(exchanges.ledger().note(index).map(|note| note.text.clone()));
+        notes.extend(focus.note(exchanges, index).map(|note| note.text.clone()));
     }
 
     notes.extend(describe_transit(exchanges, index));

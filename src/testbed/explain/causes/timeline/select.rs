@@ -203,7 +203,7 @@ fn rows_for(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<u
     let cited_writes: Vec<usize> = rows
         .iter()
         .filter(|&&row| is_followed || run.messages[row].is_stale)
-        .filter_map(|&row| exchanges.ledger().note(row)?.write)
+        .filter_map(|&row| focus.note(exchanges, row)?.write)
         .collect();
     rows.extend(cited_writes);
     rows

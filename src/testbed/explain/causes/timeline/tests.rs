@@ -52,6 +52,23 @@ fn marks_a_dropped_message_only_if_it_is_part_of_the_witness() {
 }
 
 #[test]
+fn leaves_out_other_traffic_without_the_key_or_the_value() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    sample.add_op([10, 11], (1, "n0"), READ, "");
+    sample.send(
+        [100, 101],
+        "n0",
+        "n1",
+        r#""type":"other","entries":[[8,5]]"#,
+    );
+    sample.send([200, 201], "n0", "n1", r#""type":"copy","entries":[[7,5]]"#);
+    sample.add_op([300, 301], (2, "n1"), READ, "");
+
+    let text = timeline(sample).rows_text(80);
+    assert!(text.contains("copy") && !text.contains("other"), "{text}");
+}
+
+#[test]
 fn long_and_unprintable_messages_fit_the_terminal() {
     let mut sample = Sample::new(&["n0", "n1"]);
     sample.add_op([10, 90], (1, "n0"), READ, "");

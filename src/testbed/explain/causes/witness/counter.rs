@@ -62,6 +62,9 @@ enum Suspects {
     /// Also those that stored the same number again. That is usually harmless, but loses an
     /// increment if two nodes read 5 and write 6.
     AllWrites,
+    /// Those that raised the key's highest number so far by more than their increment. No other can
+    /// make a sum of positive increments too high.
+    Surpluses,
 }
 
 /// A `write` or `cas` call that may have made the sum wrong.
@@ -89,9 +92,8 @@ struct StaleReads {
 /// wrong amount, or overwrote a value that the node had not seen.
 ///
 /// `owners` lists the clients' increments that were in progress during each call. If there is just
-/// one, and it was acknowledged, the call is taken to be for that increment (`add`). `suspects`
-/// says whether to examine only the writes that changed the number, or also those that stored the
-/// same number again.
+/// one, and it was acknowledged, the call is taken to be for that increment (`add`). Only the
+/// `suspects` are examined.
 fn find_bad_call<'a>(
     exchanges: &Exchanges<'a>,
     owners: &Owners<'a>,
@@ -127,7 +129,7 @@ fn find_bad_call<'a>(
                         .get(other)
                         .is_some_and(|&served| served > position)
             };
-            if let Some(add) = add
+            if let Some(add) = add.filter(|_| suspects != Suspects::Surpluses)
                 && !exchanges
                     .sent_during(add, Duration::ZERO)
                     .iter()
@@ -140,13 +142,20 @@ fn find_bad_call<'a>(
 
         let new = number_in(&messages[call]);
         let change = old.zip(new).map(|(old, new)| new.wrapping_sub(old));
-        if change == Some(0) && suspects == Suspects::Changes {
+        let is_harmless = match suspects {
+            Suspects::Changes => change == Some(0),
+            Suspects::AllWrites => false,
+            Suspects::Surpluses => change.is_some_and(|change| change <= 0),
+        };
+        if is_harmless {
             continue;
         }
 
         // Compare the change with the increment if both are known. Otherwise, ask the ledger
         // whether the write replaced a value that the node had not seen.
         let is_bad = match (add, change) {
+            (Some(add), Some(change)) if suspects == Suspects::Surpluses => change > delta(add),
+            _ if suspects == Suspects::Surpluses => false,
             (Some(add), Some(change)) => change != delta(add),
             _ => exchanges.ledger().overwrites.contains_key(&call),
         };
@@ -297,12 +306,12 @@ impl<'a> Increments<'a> {
         stale
     }
 
-    /// Finds the first [bad update](find_bad_call) to any of the `keys`. Returns its increment (if
-    /// unambiguous) and the messages to show.
+    /// Finds the first [bad update](find_bad_call) to any of the keys in `focus`. Returns its
+    /// increment (if unambiguous) and the messages to show.
     fn find_bad_update(
         &self,
         exchanges: &Exchanges<'a>,
-        keys: &[Key],
+        focus: &Focus<'a>,
     ) -> Option<(Option<&'a Operation<'a>>, Vec<usize>)> {
         let ledger = exchanges.ledger();
         let mut owners = Owners::new();
@@ -313,16 +322,22 @@ impl<'a> Increments<'a> {
         }
 
         let find_first = |suspects| {
-            keys.iter()
+            focus
+                .followed
+                .iter()
                 .filter_map(|key| ledger.calls.get(key))
                 .filter_map(|calls| find_bad_call(exchanges, &owners, calls, suspects))
                 .min_by_key(|update| update.call)
         };
-        let update = find_first(Suspects::Changes).or_else(|| find_first(Suspects::AllWrites))?;
+        let update = if focus.is_too_high {
+            find_first(Suspects::Surpluses)?
+        } else {
+            find_first(Suspects::Changes).or_else(|| find_first(Suspects::AllWrites))?
+        };
         Some((update.add, update.evidence(exchanges, &owners)))
     }
 
-    /// Guesses which increment the node missed. The suspects are the increments that ended between
+    /// Picks an increment to show. The suspects are the increments that ended between
     /// the node's last correct read and its next read, which was wrong. Returns a suspect whose
     /// size equals that read's error, or else the first. Returns `None` if the node's last read was
     /// correct, or if there is no suspect.
@@ -428,18 +443,21 @@ impl<'a> Increments<'a> {
         // Show only the service calls for the keys that the sum came from.
         focus.followed = self.find_keys(exchanges, read);
 
+        let expected: i64 = self.acknowledged().map(delta).sum();
+        let only_grows = self.adds.iter().all(|add| delta(add) >= 0);
+        focus.is_too_high = only_grows && sum(read) > Some(expected);
+
         // Stale replies are the cause only if they account for the whole error. Their `lag` is how
         // much higher the sum would have been with the keys' current numbers.
         let stale = self.find_stale_reads(exchanges, read, &focus.followed);
-        let expected: i64 = self.acknowledged().map(delta).sum();
         let sum_without_lag = sum(read).and_then(|sum| sum.checked_add(stale.lag));
-        if stale.lag != 0 && sum_without_lag == Some(expected) {
+        if !focus.is_too_high && stale.lag != 0 && sum_without_lag == Some(expected) {
             focus.messages = stale.messages;
             return;
         }
 
         // Otherwise, the stored number itself may be wrong.
-        if let Some((add, evidence)) = self.find_bad_update(exchanges, &focus.followed) {
+        if let Some((add, evidence)) = self.find_bad_update(exchanges, focus) {
             focus.messages = evidence;
             witness.add_context(add);
             return;
@@ -447,9 +465,10 @@ impl<'a> Increments<'a> {
 
         // No call is to blame. Show the last messages that the node received from its peers, and
         // the increment after which its sums became wrong.
-        focus.messages = stale.messages;
         self.add_last_deliveries(focus, exchanges);
-        if let Some(add) = self.find_divergence(node) {
+        if !focus.is_too_high
+            && let Some(add) = self.find_divergence(node)
+        {
             witness.add_context(Some(add));
             witness.focus.values.push(delta(add).to_string());
         }

@@ -99,6 +99,39 @@ fn a_write_that_changed_nothing_does_not_hide_the_harmful_one() {
     }
 }
 
+/// Explains a final read of 20, after n0 has added 2, and n1 has added 1 and written `sum`.
+fn explain_high_sum(sum: i64) -> Explanation {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    for (at, client, delta, sum) in [(10, 0, 2, 2), (100, 1, 1, sum)] {
+        let node = ["n0", "n1"][client];
+        let add = format!(r#""op":"add","delta":{delta}"#);
+        sample.add_op([at, at + 9], (client, node), &add, "");
+        let write = format!(r#""type":"write","key":"sum","value":{sum}"#);
+        sample.call_service(at + 1, node, "seq-kv", &write, WRITE_OK);
+    }
+    sample.add_op([900, 910], (0, "n0"), READ, r#""value":20"#);
+    let reply = format!(r#""type":"read_ok","value":{sum}"#);
+    sample.call_service(901, "n0", "seq-kv", r#""type":"read","key":"sum""#, &reply);
+    sample.explain(None)
+}
+
+#[test]
+fn a_high_sum_is_not_put_down_to_a_lost_update() {
+    let has_note = |it: &Explanation| {
+        it.sentences
+            .iter()
+            .any(|row| row.words.contains("replaces"))
+    };
+
+    let overwritten = explain_high_sum(1);
+    assert_shows(&overwritten, &["seq-kv -> n0  read_ok value=1"]);
+    assert!(!has_note(&overwritten));
+
+    let raised = explain_high_sum(20);
+    assert_shows(&raised, &["n0 -> seq-kv  write", "n1 -> seq-kv  write"]);
+    assert!(!has_note(&raised));
+}
+
 #[test]
 fn a_shared_offset_is_shown_with_both_writes() {
     let mut sample = Sample::new(&["n0", "n1"]);

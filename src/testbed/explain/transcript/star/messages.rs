@@ -53,8 +53,8 @@ impl Narrator<'_> {
         self.add(style, &[(src, LaneMark::Sent)], Some(index), words);
     }
 
-    /// Says that the hub flushes the batch that began at `batch_start`, unless its delta to another
-    /// leaf has just shown that.
+    /// Says that the hub flushes the batch that began at `batch_start`, unless it did not wait, or
+    /// its delta to another leaf has just shown that.
     fn describe_flush(&mut self, batch_start: Instant) {
         let now = self.now.time;
         let is_described = self
@@ -64,7 +64,7 @@ impl Narrator<'_> {
             batch_start,
             at: now,
         });
-        if is_described || !self.has_begun() {
+        if is_described || now - batch_start < ONE_INSTANT || !self.has_begun() {
             return;
         }
 
@@ -263,19 +263,11 @@ fn explain_ack(delta: &Delta, stream: &Stream) -> Vec<String> {
 
 /// The notes on a delta whose values have all been sent before.
 fn explain_retransmission(delta: &Delta, stream: &Stream) -> Vec<String> {
-    let mut reason = if delta.end() <= stream.acked {
-        "already acknowledged".into()
-    } else {
-        let wait = duration(delta.sent.time - stream.last_sent);
-        format!("still unacknowledged after {wait}")
-    };
-
-    // Every delta carries all unacknowledged values. So the sender may be retransmitting them only
-    // because it has to send an ack.
-    if stream.owes_ack_since.is_some() {
-        reason += &format!(", and n{} owes n{} an ack", delta.src, delta.dest);
+    if delta.end() <= stream.acked {
+        return vec!["already acknowledged".into()];
     }
-    vec![reason]
+    let wait = duration(delta.sent.time - stream.last_sent);
+    vec![format!("still unacknowledged after {wait}")]
 }
 
 /// The notes on a delta that has new values, after those that are `resent`.

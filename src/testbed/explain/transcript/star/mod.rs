@@ -3,8 +3,8 @@
 //! This module knows none of the star's timers. Apart from the lines of its [`logs`], each sentence
 //! follows from the messages:
 //!
-//! - A **batch starts** for a leaf when the hub learns a value that the leaf did not send, and is
-//!   **flushed** by the next delta to that leaf with a new value.
+//! - A **batch starts** for a leaf when the hub learns a value that it sends that leaf only later,
+//!   and is **flushed** by the next delta to that leaf with a new value.
 //! - A delta with no new value is a **retransmission**.
 //! - A delta without values is an **ack** that found nothing to piggyback on.
 //!
@@ -32,7 +32,7 @@ use crate::story::{Action, Story, Subject};
 use crate::support::terminal::{self, Style};
 use crate::support::words::{list, plural};
 use crate::workloads::Mark;
-use events::{Delta, Event};
+use events::{Delta, Event, ONE_INSTANT};
 use stream::Stream;
 
 /// The built-in story for every node but hubcast. The star's transcript of it fits one screen.
@@ -65,8 +65,6 @@ struct Narrator<'a> {
     story: &'a Story,
     run: &'a Recorded<'a>,
     deltas: &'a [Delta],
-    /// Whether the nodes are the star itself, rather than a program with the same messages.
-    is_built_in: bool,
     /// The deltas whose sending has been described, by index.
     transfers: BTreeMap<usize, Transfer>,
     /// How many of the deltas belong to the warm-up. [`Transcript::messages`] has the others.
@@ -124,7 +122,7 @@ fn narrate_until(
         return None;
     }
 
-    let mut narrator = Narrator::new(story, program, run, &deltas);
+    let mut narrator = Narrator::new(story, run, &deltas);
     for (at, event) in events::list_events(story, program, run, &deltas) {
         if abort.is_some_and(|abort| abort < at.time) && !matches!(event, Event::Logged(_)) {
             continue;
@@ -161,18 +159,25 @@ fn narrate_until(
     Some(narrator.finish())
 }
 
+/// When any of these `values` is first sent on a `link` after `now`.
+fn find_next_sending(
+    deltas: &[Delta],
+    now: Mark,
+    link: (usize, usize),
+    values: &[i64],
+) -> Option<Instant> {
+    let later = &deltas[deltas.partition_point(|delta| delta.sent <= now)..];
+    let mut on_link = later.iter().filter(|delta| (delta.src, delta.dest) == link);
+    let first = on_link.find(|delta| values.iter().any(|it| delta.values.contains(it)))?;
+    Some(first.sent.time)
+}
+
 impl<'a> Narrator<'a> {
-    fn new(
-        story: &'a Story,
-        program: &Program,
-        run: &'a Recorded<'a>,
-        deltas: &'a [Delta],
-    ) -> Narrator<'a> {
+    fn new(story: &'a Story, run: &'a Recorded<'a>, deltas: &'a [Delta]) -> Narrator<'a> {
         Narrator {
             story,
             run,
             deltas,
-            is_built_in: program.is_built_in(),
             transfers: BTreeMap::new(),
             warm_up_deltas: deltas.partition_point(|delta| delta.sent < run.began),
             now: run.began,
@@ -218,31 +223,24 @@ impl<'a> Narrator<'a> {
             return;
         }
 
-        let mut peers: Vec<usize> = (0..self.story.nodes).collect();
-        peers.retain(|&peer| (node == HUB) != (peer == HUB) && Some(peer) != src);
-        peers.retain(|&peer| {
+        // Only a later delta proves that the node has kept a value for a neighbour.
+        let mut waiting = Vec::new();
+        let is_peer = |peer: &usize| (node == HUB) != (*peer == HUB) && Some(*peer) != src;
+        for peer in (0..self.story.nodes).filter(is_peer) {
             let stream = self.streams.entry((node, peer)).or_default();
-            let is_first_news = stream.has_news_since.is_none();
-            stream.has_news_since.get_or_insert(self.now.time);
-            is_first_news
-        });
+            if stream.has_news_since.is_none()
+                && let Some(sent) = find_next_sending(self.deltas, self.now, (node, peer), &new)
+            {
+                stream.has_news_since = Some(self.now.time);
+                waiting.extend((sent - self.now.time >= ONE_INSTANT).then_some(peer));
+            }
+        }
 
-        // Only a delta proves that another program has kept a value for a leaf.
-        peers.retain(|&peer| self.is_built_in || self.is_sent_later(node, peer, &new));
-        if node == HUB && !peers.is_empty() {
-            let leaves = list(peers.into_iter().map(cluster::name));
+        if node == HUB && !waiting.is_empty() {
+            let leaves = list(waiting.into_iter().map(cluster::name));
             let words = format!("n{HUB} starts a batch for {leaves}");
             self.add(Style::Plain, &[(HUB, LaneMark::Batch)], None, words);
         }
-    }
-
-    /// Whether `src` will send `dest` any of these values.
-    fn is_sent_later(&self, src: usize, dest: usize, values: &[i64]) -> bool {
-        let mut later = self.deltas.iter().rev().take_while(|it| it.sent > self.now);
-        later.any(|delta| {
-            let has_value = |value| delta.values.contains(value);
-            (delta.src, delta.dest) == (src, dest) && values.iter().any(has_value)
-        })
     }
 
     /// Adds the closing summary.

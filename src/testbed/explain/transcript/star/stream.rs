@@ -19,7 +19,7 @@ pub struct Stream {
     pub last_sent: Instant,
     /// One past the highest offset that it has received.
     pub received: u64,
-    /// Since when it has owed the neighbour an ack.
+    /// When it first received values since its last delta to the neighbour.
     pub owes_ack_since: Option<Instant>,
     /// Since when it has had new values for the neighbour. At the hub, they are a batch.
     pub has_news_since: Option<Instant>,
@@ -49,10 +49,7 @@ impl Stream {
         self.sent = self.sent.max(delta.end());
         self.values
             .extend((delta.offset..).zip(delta.values.iter().copied()));
-
-        if delta.ack >= self.received {
-            self.owes_ack_since = None;
-        }
+        self.owes_ack_since = None;
     }
 
     /// Notes the values of a delta that the node receives.
