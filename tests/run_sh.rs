@@ -284,7 +284,7 @@ fn an_optimised_build_is_preferred_while_it_is_up_to_date() {
     tree.check("first", &["efficient --virtual"]);
 }
 
-/// The README's command for the star.
+/// The command in the star's header.
 const STAR: &str = "rustc --edition 2024 -O src/star.rs";
 
 #[test]
@@ -310,7 +310,7 @@ fn the_testbed_does_not_contain_the_star() {
 
 #[test]
 fn the_star_needs_only_its_three_modules() {
-    assert!(include_str!("../README.md").contains(STAR));
+    assert!(include_str!("../src/star.rs").contains(STAR));
     let dir = empty_dir("star-alone");
     let unoptimised = STAR.replace(" -O ", " ");
     let script = format!(

@@ -108,11 +108,11 @@ fn every_diff_fits_the_star_and_the_readme_has_one_of_them() {
     assert!(experiments.iter().all(|it| apply(&it.diff) != apply("")));
 
     let readme = read("README.md");
-    assert!(
-        experiments
-            .iter()
-            .any(|it| readme.contains(&it.diff) && readme.contains(&it.command))
-    );
+    let is_in_readme = |it: &Experiment| {
+        let at_home = it.command.replace("./run.sh", "hubcast");
+        readme.contains(&it.diff) && readme.contains(&at_home.replace("star", "src/star.rs"))
+    };
+    assert!(experiments.iter().any(is_in_readme));
 }
 
 #[test]

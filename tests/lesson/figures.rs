@@ -85,6 +85,10 @@ fn replicated_log() -> Vec<Figure> {
 
 fn select_node(args: &str, node: &str) -> String {
     match node {
+        // Without any setting, these two commands would show the star too.
+        "hubcast" if ["efficient --virtual", "partition --virtual"].contains(&args) => {
+            format!("{args} --test-count 1")
+        }
         "hubcast" => args.to_owned(),
         _ => format!("{args} --bin {node}"),
     }

@@ -7,13 +7,13 @@ use crate::pages::{lesson, may_refresh, read, resolve, root, write};
 /// `cargo doc` copies no images, so this file defines each picture's link as a data URL.
 const RUSTDOC_PICTURES: &str = "src/docs/rustdoc-pictures.txt";
 
-const PICTURE: &str = "src/lesson/pictures/flooding-and-hubcast.svg";
+const PICTURE: &str = "src/lesson/pictures/flooding-and-star.svg";
 
 /// `./run.sh` arguments that produce the runs and then the picture.
 const COMMANDS: [&str; 3] = [
     "efficient --virtual --bin flood --topology grid --rate 60 --time-limit 2",
-    "workload broadcast --virtual --rate 60 --time-limit 2",
-    "picture target/runs/efficient target/runs/workload-broadcast --title flooding --title hubcast \
+    "workload broadcast --virtual --bin star --rate 60 --time-limit 2",
+    "picture target/runs/efficient target/runs/workload-broadcast --title flooding --title star \
      -o target/picture.svg",
 ];
 

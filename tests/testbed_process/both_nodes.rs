@@ -17,8 +17,7 @@ fn the_star_gets_the_same_partitions_and_its_own_directory() {
     let mut command = installed(&dir, "partition --virtual");
     let stdout = run_command(0, command.env("MAELSTROM", "/bin/false")).stdout;
     assert!(stdout.lines().count() < 24, "too long:\n{stdout}");
-    stdout.assert_contains("\nreport: store/latest/report.html\n");
-    stdout.assert_ends_with("-star/report.html\n");
+    stdout.assert_ends_with("-star/report.html\n        store/latest/report.html\n");
 
     let run = dir.join("store/latest").canonicalize().unwrap();
     let of_star = PathBuf::from(format!("{}-star", run.display()));
@@ -29,8 +28,8 @@ fn the_star_gets_the_same_partitions_and_its_own_directory() {
     assert_eq!(list_partitions(&results[1]).last(), Some(&"hub"));
     let row = stdout.lines().find(|row| row.contains("retransmitted"));
     let counts = Vec::from_iter(row.unwrap().split_whitespace().skip(2));
-    for index in [0, 1] {
-        results[index].assert_contains(&format!(r#""retransmitted":{},"#, counts[index]));
+    for (results, count) in results.iter().rev().zip([counts[0], counts[1]]) {
+        results.assert_contains(&format!(r#""retransmitted":{count},"#));
     }
     read("both-stored/store/index.html").assert_contains("-star/report.html");
 
@@ -49,7 +48,7 @@ fn a_star_that_crashes_fails_the_command() {
     let dir = empty_dir("both-crash");
     write_script(&dir.join("star"), "exit 3");
     let stdout = run_command(1, testbed_beside(&dir, "partition")).stdout;
-    stdout.assert_contains_all(&[", star failed\n", "\nstar: n"]);
+    stdout.assert_contains_all(&["FAIL: star failed, ", "\nstar: n"]);
     stdout.assert_lacks("PASS");
     read("both-crash/target/runs/partition-star/results.json")
         .assert_contains(r#""verdict":"FAIL""#);

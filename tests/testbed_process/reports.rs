@@ -59,7 +59,7 @@ fn star_needs_under_two_messages_per_value() {
 #[ignore = "slow: ./run.sh test-long"]
 fn reports_the_latency_target_on_slow_nodes_and_networks() {
     let target = |args: &str| {
-        let args = format!("efficient --verbose --virtual {args}");
+        let args = format!("efficient --verbose --virtual --node-count 25 {args}");
         let stdout = run(0, "promise", &args).stdout;
         let (_, row) = stdout.split_once("\nlatency target").unwrap();
         row.trim_start().to_owned()
@@ -223,19 +223,19 @@ fn a_passing_efficient_run_prints_a_short_summary() {
         "\
 broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 1)
 
-                          hubcast        star      3d limit        3e limit
-messages per operation       1.66        1.70      30    ok        20    ok
-stable latency, median     277 ms      304 ms     400 ms ok      1000 ms ok
-stable latency, maximum    392 ms      390 ms     600 ms ok      2000 ms ok
-bytes per operation           280         283
+                             star     hubcast      3d limit        3e limit
+messages per operation       1.70        1.66      30    ok        20    ok
+stable latency, median     304 ms      277 ms     400 ms ok      1000 ms ok
+stable latency, maximum    390 ms      392 ms     600 ms ok      2000 ms ok
+bytes per operation           283         280
 
-hubcast: 976 broadcasts, 1031 reads, 3340 messages between nodes
 star:    976 broadcasts, 1031 reads, 3412 messages between nodes
+hubcast: 976 broadcasts, 1031 reads, 3340 messages between nodes
 
 PASS: meets 3d and 3e; no values lost
       this holds for both nodes
-report: target/runs/efficient/report.html
-        target/runs/efficient-star/report.html
+report: target/runs/efficient-star/report.html
+        target/runs/efficient/report.html
 "
     );
     let stdout = run(0, "short", "efficient --virtual --verbose").stdout;

@@ -70,7 +70,7 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
     if star.exits_successfully {
         job::print_comparison(&hubcast, &dir.path)?;
     }
-    let text = report(&hubcast, star, [&dir.path, &star_dir.path], layout);
+    let text = report(&hubcast, star, [&star_dir.path, &dir.path], layout);
     print(&job::shorten_paths(&text, &dir.path));
     Ok(is_success)
 }
@@ -116,12 +116,13 @@ impl Node {
     }
 }
 
-/// The table, each node's counts, the evidence, the verdict, and where the files are.
+/// The table, each node's counts, the evidence, the verdict, and where the files are. The star comes
+/// first, also in `dirs`.
 fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layout) -> String {
     let own = Summary::completed(hubcast, notes_width("hubcast"));
     let nodes = [
-        Node::new("hubcast", own, dirs[0]),
-        Node::new("star", star, dirs[1]),
+        Node::new("star", star, dirs[0]),
+        Node::new("hubcast", own, dirs[1]),
     ];
     let worst = nodes[0].summary.outcome.max(nodes[1].summary.outcome);
 
@@ -133,7 +134,7 @@ fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layou
     let runs = nodes.each_ref().map(|node| (node.name, &node.summary));
     let mut screen = merge_screens(&runs, total, layout.is_verbose);
 
-    let star = &nodes[1].summary.column;
+    let star = &nodes[0].summary.column;
     screen.figures = hubcast.metrics_table(Some(star), layout);
     if worst == Outcome::Pass || layout.is_verbose {
         screen.figures += &hubcast.recovery_rows(star, layout);
@@ -171,15 +172,15 @@ fn describe_counts(nodes: &[Node], layout: Layout) -> String {
     if layout.is_verbose { text } else { text + "\n" }
 }
 
-/// The verdict's sentence. If both nodes pass, its first line is that of a run of hubcast alone.
+/// The verdict's sentence. If both nodes pass, its first line is that of a run of the star alone.
 fn describe_outcomes(nodes: &[Node; 2], worst: Outcome) -> String {
-    let [of_hubcast, of_star] = nodes.each_ref().map(|node| &node.summary.column.verdict);
+    let [of_star, of_hubcast] = nodes.each_ref().map(|node| &node.summary.column.verdict);
     if worst != Outcome::Pass {
         nodes.each_ref().map(Node::describe_outcome).join(", ")
     } else if of_hubcast == of_star {
-        format!("{of_hubcast}\nthis holds for both nodes")
+        format!("{of_star}\nthis holds for both nodes")
     } else {
-        format!("{of_hubcast}\nstar: {of_star}")
+        format!("{of_star}\nhubcast: {of_hubcast}")
     }
 }
 
@@ -279,19 +280,19 @@ mod tests {
     #[test]
     fn both_nodes_must_pass() {
         show(277, Some(303)).assert_contains_all(&[
-            "\nstable latency, median     277 ms      303 ms     400 ms ok      1000 ms ok\n",
+            "\nstable latency, median     303 ms      277 ms     400 ms ok      1000 ms ok\n",
             "\nPASS: meets 3d and 3e; no values lost\n      this holds for both nodes\n",
         ]);
 
         let slow_star = show(277, Some(450));
         slow_star.assert_lacks("PASS");
         slow_star.assert_contains_all(&[
-            "277 ms      450 ms     400 ms over",
-            "\nFAIL: hubcast passed, star failed\nstar: FAIL: meets 3e; misses 3d: median",
+            "450 ms      277 ms     400 ms over",
+            "\nFAIL: star failed, hubcast passed\nstar: FAIL: meets 3e; misses 3d: median",
         ]);
 
         show(450, Some(303))
-            .assert_contains("\nFAIL: hubcast failed, star passed\nhubcast: FAIL: ");
-        show(277, None).assert_contains_all(&["277 ms           -", "\nstar: n0 died\n"]);
+            .assert_contains("\nFAIL: star passed, hubcast failed\nhubcast: FAIL: ");
+        show(277, None).assert_contains_all(&["-      277 ms", "\nstar: n0 died\n"]);
     }
 }

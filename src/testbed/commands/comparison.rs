@@ -50,7 +50,11 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
     cleanup::delete(dir, &[]);
 
     let rows = [
-        row("hubcast compared with the minimal node", "star", "hubcast"),
+        row(
+            "the minimal node compared with the full one",
+            "star",
+            "hubcast",
+        ),
         row("messages per op", &messages(&star), &messages(result)),
         // The star's batching delay is fixed, so its first run serves for this row too.
         row(
@@ -79,9 +83,9 @@ fn needs_table(options: &Options) -> bool {
     options.job == Job::Efficient && options.output.verbose && has_default_settings
 }
 
-/// As in the table of metrics, hubcast's figure comes first.
+/// As in the table of metrics, the star's figure comes first.
 fn row(name: &str, star: &str, hubcast: &str) -> String {
-    format!("{name:<47}{hubcast:>11}{star:>11}\n")
+    format!("{name:<47}{star:>11}{hubcast:>11}\n")
 }
 
 /// The same run with the star in place of hubcast.
@@ -144,8 +148,8 @@ mod tests {
             let cells = row[47..].split_whitespace();
             let numbers: Vec<f64> = cells.filter_map(|cell| cell.parse().ok()).collect();
             assert!(
-                numbers[0] < numbers[1],
-                "hubcast's figure (the first) should be lower than the star's: {row}"
+                numbers[1] < numbers[0],
+                "hubcast's figure (the second) should be lower than the star's: {row}"
             );
         }
     }

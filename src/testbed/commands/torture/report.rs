@@ -34,6 +34,8 @@ pub struct Report<'a> {
     told: Told,
     /// The keys of the warnings so far.
     warnings: Vec<String>,
+    /// The warnings that are stricter than Maelstrom. After a failure, they wait for `--verbose`.
+    stricter: Vec<String>,
     /// What is printed at the end. After a failure, only `--verbose` shows its figures.
     pub screen: Screen,
 }
@@ -48,6 +50,7 @@ impl<'a> Report<'a> {
             is_verbose,
             told: Told::Nothing,
             warnings: Vec::new(),
+            stricter: Vec::new(),
             screen: Screen::default(),
         }
     }
@@ -127,7 +130,12 @@ impl<'a> Report<'a> {
         for warning in &finding.warnings {
             if !self.warnings.contains(&warning.key) {
                 let text = format!("in '{}', {}", story.name, warning.text);
-                self.screen.problems += &labeled(Style::Warning, "warning", &text);
+                let text = labeled(Style::Warning, "warning", &text);
+                if warning.is_stricter {
+                    self.stricter.push(text);
+                } else {
+                    self.screen.problems += &text;
+                }
                 self.warnings.push(warning.key.clone());
             }
         }
@@ -139,6 +147,9 @@ impl<'a> Report<'a> {
         if has_failure && !self.is_verbose {
             self.screen.has_more = !self.screen.figures.is_empty();
             self.screen.figures.clear();
+            self.screen.hidden_warnings = self.stricter.len();
+        } else {
+            self.screen.problems += &self.stricter.concat();
         }
 
         self.screen.verdict = verdict;

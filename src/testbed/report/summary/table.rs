@@ -1,4 +1,4 @@
-//! The table of a run's metrics, with a second column if the star has had the same run.
+//! The table of a run's metrics, after a column for the star if it has had the same run.
 
 use super::Layout;
 use super::figures::{self, INTERRUPTED};
@@ -122,20 +122,20 @@ impl ExplainedRun {
     /// the share of successful operations may follow.
     ///
     /// ```text
-    ///                           hubcast        star      3d limit        3e limit
-    /// messages per operation       1.66        1.70      30    ok        20    ok
-    /// stable latency, median     277 ms      303 ms     400 ms ok      1000 ms ok
-    /// stable latency, maximum    392 ms      389 ms     600 ms ok      2000 ms ok
+    ///                              star     hubcast      3d limit        3e limit
+    /// messages per operation       1.70        1.66      30    ok        20    ok
+    /// stable latency, median     303 ms      277 ms     400 ms ok      1000 ms ok
+    /// stable latency, maximum    389 ms      392 ms     600 ms ok      2000 ms ok
     /// ```
     pub fn metrics_table(&self, star: Option<&Column>, layout: Layout) -> String {
         let challenges = limits(&self.options);
-        let mut columns = vec![self.metrics()];
-        columns.extend(star.map(|star| star.metrics));
+        let mut columns = Vec::from_iter(star.map(|star| star.metrics));
+        columns.push(self.metrics());
 
         let heading = |challenge: &Limits| format!("{:>8} limit  ", challenge.name);
         let headings: String = challenges.iter().map(heading).collect();
         let mut text = match star {
-            Some(_) => format_row("", &["hubcast", "star"], &headings),
+            Some(_) => format_row("", &["star", "hubcast"], &headings),
             None if challenges.is_empty() => String::new(),
             None => format_row("", &["result"], &headings),
         };
@@ -156,12 +156,12 @@ impl ExplainedRun {
             self.notable_target_rows()
         };
         for target in target_rows {
-            // Only hubcast has a target, so the remark takes the star's place.
-            text += &format_row(
-                target.name,
-                &[target.figure],
-                &format!("  {}", target.remark),
-            );
+            // Only hubcast has a target. After two columns, there is no room for the remark.
+            let (name, figure, remark) = (target.name, &*target.figure, target.remark);
+            text += &match star {
+                Some(_) => format_row(name, &["", figure], &format!("\n    {remark}")),
+                None => format_row(name, &[figure], &format!("  {remark}")),
+            };
         }
 
         text += &format_counts("bytes per operation", &columns, |it| it.bytes_per_op);
@@ -199,13 +199,13 @@ impl ExplainedRun {
         faults.map(Fault::format_recovery).collect()
     }
 
-    /// Continues the [table](Self::metrics_table) of `partition` with the time that hubcast and the
-    /// star took to recover, and says what the last partition proves. Empty without partitions.
+    /// Continues the [table](Self::metrics_table) of `partition` with the time that the star and
+    /// hubcast took to recover, and says what the last partition proves. Empty without partitions.
     ///
     /// ```text
     /// time from a partition's end until every node has every value
-    /// the first 4 (median)       370 ms     1420 ms
-    /// the last one               430 ms     1310 ms
+    /// the first 4 (median)      1420 ms      370 ms
+    /// the last one              1310 ms      430 ms
     /// ```
     pub fn recovery_rows(&self, star: &Column, layout: Layout) -> String {
         let Some((last, earlier)) = self.counts.faults.split_last() else {
@@ -221,7 +221,7 @@ impl ExplainedRun {
         let mut is_any_interrupted = false;
         for (row, (name, of_hubcast)) in names.iter().zip(self.format_recoveries()).enumerate() {
             let of_star = star.recoveries.get(row).map_or(NO_FIGURE, String::as_str);
-            let times = [&of_hubcast, of_star];
+            let times = [of_star, &of_hubcast];
             is_any_interrupted |= times.contains(&INTERRUPTED);
             text += &format_row(name, &times, "");
         }

@@ -41,6 +41,8 @@ pub struct Warning {
     /// The same for all plays that show the same bug, so that it is reported once.
     pub key: String,
     pub text: String,
+    /// Whether it is about a rule that is stricter than Maelstrom's.
+    pub is_stricter: bool,
 }
 
 /// What a replay would have to change to tell whether the node is broken.
@@ -198,13 +200,21 @@ fn collect_evidence(
 /// failure has them already, what the logs and the traffic show.
 fn find_warnings(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> Vec<Warning> {
     let mut warnings = Vec::new();
-    let mut warn = |key: String, text: Option<String>| {
-        warnings.extend(text.map(|text| Warning { key, text }));
-    };
-
     for group in result.tolerated_wrong_replies() {
-        warn(format!("{:?}", group.check), Some(group.summary()));
+        warnings.push(Warning {
+            key: format!("{:?}", group.check),
+            text: group.summary(),
+            is_stricter: true,
+        });
     }
+
+    let mut warn = |key: String, text: Option<String>| {
+        warnings.extend(text.map(|text| Warning {
+            key,
+            text,
+            is_stricter: false,
+        }));
+    };
     if result.passes() {
         let mut diagnoses = result.counts.diagnoses.iter();
         let signature = diagnoses.find_map(Diagnosis::bug_signature);
