@@ -38,6 +38,7 @@ pages! {
     "timetable.md" => the_timetable
     "take-the-star-apart.md" => take_the_star_apart
     "../docs/README.md" => reference
+    "../docs/star.md" => star
     "../docs/installing.md" => installing
     "../docs/testing.md" => testing_your_node
     "../docs/failures.md" => failures
