@@ -234,7 +234,7 @@ fn the_python_star_agrees_with_the_rust_star() {
 
 #[test]
 fn the_star_prints_what_the_reference_shows() {
-    let page = include_str!("../src/docs/protocol.md");
+    let page = include_str!("../src/docs/star.md");
     let (_, rest) = page.split_once("target/star <<'EOF'\n").unwrap();
     let (input, rest) = rest.split_once("EOF\n").unwrap();
     let (_, rest) = rest.split_once("```json\n").unwrap();

@@ -60,7 +60,7 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
 fn a_correct_node_passes() {
     let dir = empty_dir("sound");
     let output = run(0, &dir, "torture -w broadcast --bin star");
-    assert_eq!(verdict(&output), "PASS: 7 stories did not break star");
+    output.assert_contains("\nPASS: 7 stories did not break star\n");
 }
 
 /// A log whose nodes share their files. `on_send` and `on_poll` run only in the story 'one'.

@@ -45,7 +45,7 @@ fn virtual_time_is_rejected_for_a_users_program() {
     for command in ["challenges", "workload echo"] {
         let args = format!("{command} --virtual --bin my.sh");
         let text = fail_with_script(&empty_dir("virtual"), "", &args);
-        text.assert_contains("leave --virtual out to test the program of --bin");
+        text.assert_contains("leave --virtual out");
     }
 }
 

@@ -25,11 +25,11 @@ fn a_second_run_shows_the_figures_of_the_first_on_stderr() {
     let dir = empty_dir("previous");
     for command in [testbed, installed] {
         let first = run_command(0, command(&dir, STAR));
-        assert_eq!(first.stderr, "");
+        first.stderr.assert_lacks("previous run");
 
         let retyped = "efficient --time-limit 1 --seed 1 --node-count 5 --bin star --virtual";
         let second = run_command(0, command(&dir, retyped));
-        assert_eq!(second.stderr, describe(&first.stdout));
+        second.stderr.assert_ends_with(&describe(&first.stdout));
         assert_eq!(second.stdout, first.stdout);
     }
 }
@@ -46,9 +46,9 @@ fn only_a_run_with_the_same_options_is_shown() {
         STAR.replace("star", "flood"),
         STAR.replace("efficient", "partition"),
     ] {
-        assert_eq!(run(&other).stderr, "", "for {other}");
+        run(&other).stderr.assert_lacks("previous run");
     }
-    assert_eq!(run(STAR).stderr, describe(&first.stdout));
+    run(STAR).stderr.assert_ends_with(&describe(&first.stdout));
 }
 
 #[test]

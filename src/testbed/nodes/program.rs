@@ -180,12 +180,24 @@ fn is_our_name(typed: &Path, path: &Path) -> bool {
     match typed.parent().and_then(Path::to_str) {
         // `examples` writes the star's project into a directory of that name.
         Some("") => is_free || path.join("src/star.rs").exists(),
-        // `run.sh` may have built another profile than this one.
+        // In the clone that it was built in, the testbed may have another profile.
         Some("target/release") => {
-            is_free || (caller::is_run_sh() && contains(path, &hubcast::SIGNATURE))
+            is_free || (is_beside_our_build(path) && contains(path, &hubcast::SIGNATURE))
         }
         _ => false,
     }
+}
+
+/// Whether `TARGET/release/NAME` has the testbed in the same `TARGET`.
+fn is_beside_our_build(path: &Path) -> bool {
+    let target = path
+        .ancestors()
+        .nth(2)
+        .and_then(|it| it.canonicalize().ok());
+    let testbed = caller::own_program("testbed").ok();
+    testbed
+        .zip(target)
+        .is_some_and(|(testbed, target)| testbed.starts_with(target))
 }
 
 /// Whether a file is the same as the node of its name that is next to the testbed.

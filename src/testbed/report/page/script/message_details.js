@@ -38,8 +38,8 @@ const describeFate = i => {
   return `Received at ${arrival}, after ${formatMillis(arrivalTimes[i] - sendTimes[i])}${delay}.`;
 };
 
-// Explains the fields of a delta or an ack, as far as the message has them. The reference has the
-// same list in `protocol.md`.
+// Explains the fields of a delta or an ack, as far as the message has them. `link/segment.rs` has
+// the same list.
 const explainFields = (i, from, to) => {
   const body = messages.body[i];
   const isDelta = body.type === 'delta';
