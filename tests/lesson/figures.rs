@@ -27,14 +27,20 @@ fn three_nodes() -> Vec<Figure> {
     let kills = "crash --virtual --nemesis kill --nemesis-kind one --time-limit 5 --volatile";
     let challenges = "challenges 3b 3c --virtual";
     let cost = "{messages per operation}, {stable latency, maximum} ms";
+    // Bare `efficient` and `partition` have a column for the star before hubcast's.
+    let second = "{messages per operation#2}, {stable latency, maximum#2} ms";
     let cost_of_3b = "{3b multi-node}, {3b multi-node#3} ms";
     let cost_of_3c = "{3c fault-tolerant}, {3c fault-tolerant#3} ms";
     let lost = "{FAIL:} values lost";
     let lost_in_3c = "{3c: FAIL:} values lost";
     let rows = [
-        ("healthy network", "efficient --virtual", [cost; 3]),
+        (
+            "healthy network",
+            "efficient --virtual",
+            [cost, cost, second],
+        ),
         ("5%", "efficient --loss 0.05 --virtual", [lost, cost, cost]),
-        ("partitions", "partition --virtual", [lost, cost, cost]),
+        ("partitions", "partition --virtual", [lost, cost, second]),
         ("two kills", kills, [lost, lost, "{PASS:} values lost"]),
         ("3b:", challenges, [cost_of_3b; 3]),
         ("3c:", challenges, [lost_in_3c, cost_of_3c, cost_of_3c]),
@@ -85,10 +91,6 @@ fn replicated_log() -> Vec<Figure> {
 
 fn select_node(args: &str, node: &str) -> String {
     match node {
-        // Without any setting, these two commands would show the star too.
-        "hubcast" if ["efficient --virtual", "partition --virtual"].contains(&args) => {
-            format!("{args} --test-count 1")
-        }
         "hubcast" => args.to_owned(),
         _ => format!("{args} --bin {node}"),
     }
