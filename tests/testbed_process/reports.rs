@@ -248,9 +248,9 @@ report: target/runs/efficient-star/report.html
 fn partition_keeps_the_rows_that_scripts_read() {
     let stdout = run(0, "nothing-lost", "partition --virtual").stdout;
     for line in [
-        "messages per operation       2.43        1.67",
-        "stable latency, median     544 ms      540 ms",
-        "stable latency, maximum   3208 ms     3459 ms",
+        "messages per operation       1.67        2.43",
+        "stable latency, median     540 ms      544 ms",
+        "stable latency, maximum   3459 ms     3208 ms",
         "PASS: no values lost; all 976 reached all 25 nodes despite 5 partitions",
     ] {
         assert!(
