@@ -463,7 +463,7 @@ mod tests {
             ("efficient -- --workload echo", "use -w NAME"),
             (
                 "challenges --virtual --bin x",
-                "--virtual runs hubcast in memory",
+                "--virtual can simulate only",
             ),
             ("serve -- --hubs 5", "serve takes no node options"),
             ("trace --bin x --log debug", "program, put it after --"),
@@ -489,7 +489,7 @@ mod tests {
             ),
             (
                 "efficient --virtual --bin /bin/cat",
-                "broadcast with --bin flood or star",
+                "as in --bin src/star.rs",
             ),
             ("trace --what", "unknown option '--what'"),
             ("trace one --bin", "--bin needs a value"),
