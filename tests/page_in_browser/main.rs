@@ -147,7 +147,7 @@ fn the_report_shows_real_processes_and_other_programs() {
 
     let flood = processes::quote(env!("CARGO_BIN_EXE_flood"));
     let run = "efficient --virtual --time-limit 3 --topology line --bin";
-    page.open("flood", &format!("{run} {flood} {short}"));
+    page.open("flooding", &format!("{run} {flood} {short}"));
     check_other_program(page);
 
     let run = "challenges --only 3c --virtual --bin";

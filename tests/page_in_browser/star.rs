@@ -62,7 +62,7 @@ fn edit(name: &str, path: &str, from: &str, to: &str) -> String {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_knows_the_star() {
     let page = &mut Page::start();
-    page.open("star", "efficient --virtual --seed 1 --bin star");
+    page.open("star-efficient", "efficient --virtual --seed 1 --bin star");
     page.save_full_page("star-light");
     check_centre(page, Some(0));
     page.check(
