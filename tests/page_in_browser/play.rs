@@ -285,9 +285,9 @@ pub fn check_play_with_user_node(page: &mut Page) {
     page.eval("until(() => $('story').value.includes('n3 12'))");
     page.click("node-3");
     page.check(
-        "play: the page shows the traceback of a node that dies, and the message before",
+        "play: the page shows the traceback of a node that dies, and its line",
         "until(() => /Traceback/.test($('error').textContent) && $('error').textContent)
-           .then(text => /ValueError: 13/.test(text) && /\"message\":13/.test(text) || text)",
+           .then(text => /ValueError: 13/.test(text) && /at forgetful.py:21/.test(text) || text)",
     );
     page.save_viewport("play-crash");
     fs::write(&node, NODE.replace("== 13", "== 99")).unwrap();
