@@ -42,6 +42,18 @@ fn only_documented_names_fall_back_to_a_built_in_node() {
 }
 
 #[test]
+fn a_directory_hides_a_built_in_node_only_if_it_has_programs() {
+    let dir = empty_dir("star-directory");
+    fs::create_dir(dir.join("star")).unwrap();
+    fs::write(dir.join("star/json.rs"), "").unwrap();
+    run_command(0, testbed(&dir, "trace --bin star"));
+
+    write_script(&dir.join("star/3a"), "echo mine >&2; exit 1");
+    let exited = run_command(1, testbed(&dir, "challenges 3a --bin star"));
+    exited.printed().assert_contains("mine");
+}
+
+#[test]
 fn passes_the_workload_to_a_hubcast_binary() {
     let dir = empty_dir("hubcast-as-bin");
     for node_args in ["", "-- --workload unique-ids"] {

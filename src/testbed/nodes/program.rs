@@ -178,14 +178,20 @@ fn is_source(path: &Path) -> bool {
 fn is_our_name(typed: &Path, path: &Path) -> bool {
     let is_free = path.symlink_metadata().is_err();
     match typed.parent().and_then(Path::to_str) {
-        // `examples` writes the star's project into a directory of that name.
-        Some("") => is_free || path.join("src/star.rs").exists(),
+        // The star's modules are in a directory of that name, and so is its project.
+        Some("") => is_free || (path.is_dir() && !has_challenge_programs(path)),
         // In the clone that it was built in, the testbed may have another profile.
         Some("target/release") => {
             is_free || (is_beside_our_build(path) && contains(path, &hubcast::SIGNATURE))
         }
         _ => false,
     }
+}
+
+/// Whether a directory may hold programs named after their challenges, such as `3b.py`.
+fn has_challenge_programs(dir: &Path) -> bool {
+    let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    entries.any(|entry| entry.file_name().as_encoded_bytes()[0].is_ascii_digit())
 }
 
 /// Whether `TARGET/release/NAME` has the testbed in the same `TARGET`.
