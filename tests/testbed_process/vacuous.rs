@@ -66,6 +66,15 @@ fn transactions_that_never_read_a_value_are_vacuous() {
 }
 
 #[test]
+fn reads_of_the_wrong_type_are_named_in_the_verdict() {
+    let workload = "txn-rw-register --node-count 1 --consistency-models read-committed";
+    let args = format!("efficient {SHORT} --latency 0 -w {workload}");
+    let text = report(1, "reads-strings", &args);
+    let (_, verdict) = text.split_once("FAIL").unwrap();
+    verdict.assert_contains("integer");
+}
+
+#[test]
 fn transactions_must_be_replicated() {
     let workload = "txn-rw-register --node-count 2 --consistency-models read-committed";
     assert_unproven("never-replicates", workload, "nothing was replicated");

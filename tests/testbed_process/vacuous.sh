@@ -59,6 +59,7 @@ handle_txn() {
         case $flaw:$step in
         never-replicates:*'"w"'*) eval "register_$key=$value" ;;
         never-replicates:*) eval "value=\${register_$key-null}" ;;
+        reads-strings:*'"r"'*) value='"1"' ;;
         esac
         results="$results,$start,$value]"
     done

@@ -33,9 +33,6 @@ pub fn report_empty_graph(problems: &mut Problems) {
     problems.add_anomaly(Rule::Maelstrom, AnomalyKind::EmptyGraph, text.into());
 }
 
-/// The warning shown when the checker had no values to work with.
-pub const NOTHING_READ: &str = "no read was checked: no transaction read a written value";
-
 /// The reason given for an undecided verdict when the cycle search hits a limit.
 pub const TOO_MANY_DEPENDENCIES: &str = "the transactions have too many dependencies for a complete cycle \
                             search";

@@ -41,7 +41,7 @@ use hubcast::json::Json;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::Describe;
 use crate::workloads::transactions::load::Checker;
-use crate::workloads::transactions::{Consistency, NOTHING_READ, TOO_MANY_DEPENDENCIES};
+use crate::workloads::transactions::{Consistency, TOO_MANY_DEPENDENCIES};
 use crate::workloads::{Mark, Operation, OperationId, Problems, Verdict, elements};
 use analysis::Analysis;
 use dependencies::Reason;
@@ -196,7 +196,8 @@ impl Checker for Lists {
 
         let mut verdict = analysis.finish().verdict();
         if self.versions.iter().next().is_none() {
-            verdict.warnings.push(NOTHING_READ.into());
+            let text = "no read was checked: no transaction read a written value";
+            verdict.warnings.push(text.into());
         }
         if !is_complete {
             verdict.undecided.push(TOO_MANY_DEPENDENCIES.into());

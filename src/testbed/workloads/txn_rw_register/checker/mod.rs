@@ -90,9 +90,7 @@ use hubcast::json::Json;
 
 use crate::workloads::transactions::anomalies::contradict;
 use crate::workloads::transactions::load::Checker;
-use crate::workloads::transactions::{
-    Consistency, NOTHING_READ, TOO_MANY_DEPENDENCIES, report_empty_graph,
-};
+use crate::workloads::transactions::{Consistency, TOO_MANY_DEPENDENCIES, report_empty_graph};
 use crate::workloads::{AnomalyKind, Mark, Operation, OperationId, Problems, Verdict};
 use node_states::ChangedRead;
 
@@ -267,7 +265,8 @@ impl Checker for Registers {
         let mut verdict = analysis.finish();
         let mut steps = self.txns.iter().flat_map(|txn| &txn.steps);
         if !steps.any(|step| matches!(step, RegisterOp::Read(_, Some(_)))) {
-            verdict.warnings.push(NOTHING_READ.into());
+            let text = "no read was checked: clients write integers, but no read returned one";
+            verdict.warnings.push(text.into());
         }
         verdict
     }
