@@ -123,6 +123,16 @@ fn the_log_names_a_field_that_was_renamed_at_one_end() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
+fn a_trace_without_a_transcript_begins_with_the_reason() {
+    let edit = (r#""delta", &fields"#, r#""gossip", &fields"#);
+    let dir = compile_edit("other-type", edit, STEPPER);
+    let stdout = output(testbed_beside(&dir, "trace --bin star")).stdout;
+    let (preface, _) = stdout.split_once("   clock").unwrap();
+    preface.assert_contains("delta");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn lines_longer_than_a_pipe_holds_change_nothing() {
     let padded = r#"("ack", &{
         let spaces = " ".repeat(1 << 20);

@@ -45,7 +45,10 @@ impl Account<'_> {
     /// Returns all that is printed before the verdict: the transcript, the traces of items, and
     /// what the nodes' logs add to them.
     pub fn text(&self) -> String {
-        let mut text = self.transcript.map_or(String::new(), |it| it.text.clone());
+        let mut text = match self.transcript {
+            Some(transcript) => transcript.text.clone(),
+            None => self.explain_missing_transcript(),
+        };
 
         let items = self.choose_items();
         let (traces, explanations) = self.trace_items(&items.names);
@@ -76,6 +79,20 @@ impl Account<'_> {
             text += &describe_traffic(self.run);
         }
         text
+    }
+
+    /// Tells the reader who has edited a star why its trace looks different. Empty for other nodes.
+    fn explain_missing_transcript(&self) -> String {
+        let program = self.result.options.nodes.bin.as_ref();
+        let is_star = program.is_some_and(|it| it.is_star());
+        if !is_star || self.story.subject() != Subject::Broadcast {
+            return String::new();
+        }
+
+        fill(
+            "Some messages are not the star's deltas between n0 and a leaf, so this trace follows \
+             one value at a time.",
+        )
     }
 
     /// Whether every line of the nodes' logs gets a row, as the star's do.
