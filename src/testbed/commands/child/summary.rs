@@ -87,10 +87,10 @@ impl Summary {
             ..Screen::default()
         };
         if !details.is_empty() {
-            // The details come before the reason, so they need a heading that names the node.
+            // The details come before the reason, so they need a first line that names the node.
             let heading = failure
                 .node
-                .map(|node| format!("n{node} aborted the run:\n"));
+                .map(|node| format!("n{node} aborted the run.\n"));
             screen.evidence = wide.indented(&(heading.unwrap_or_default() + details)) + "\n";
         }
 
