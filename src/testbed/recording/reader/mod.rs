@@ -242,13 +242,21 @@ impl<'a> Recorded<'a> {
     /// or is behind, a message that the node has written may be waiting to be read.
     pub fn time_held(&self, start: Mark, end: Mark) -> Duration {
         let own_stalls = self.stalls.iter().filter(|stall| stall.node.is_none());
-        let delays = own_stalls.map(|stall| stall.start()..stall.end);
-        let overlap = |it: Range<Instant>| it.end.min(end.time) - it.start.max(start.time);
-        let delay = delays
+        let mut delays: Vec<Range<Instant>> = own_stalls
+            .map(|stall| stall.start()..stall.end)
             .chain(self.backlogs.iter().cloned())
-            .map(overlap)
-            .sum();
-        (end.time - start.time).saturating_sub(delay)
+            .filter(|delay| delay.start < end.time && start.time < delay.end)
+            .collect();
+        delays.sort_by_key(|delay| delay.start);
+
+        // A stall often causes a backlog, so the delays overlap. Add up the gaps between them.
+        let mut held = Duration::ZERO;
+        let mut gap_start = start.time;
+        for delay in delays {
+            held += delay.start - gap_start;
+            gap_start = gap_start.max(delay.end);
+        }
+        held + (end.time - gap_start)
     }
 
     /// Whether any node sent a message to a node or service.

@@ -69,7 +69,9 @@ mod tests {
     use super::*;
     use crate::explain::causes::explain;
     use crate::explain::causes::tests::files;
+    use crate::nodes::stalls::Stall;
     use crate::test_text::Text;
+    use crate::workloads::Mark;
 
     const READS: &str = "9000 c0 n0 read [[5,7]]\n9000 c1 n1 read [[5,7]]\n9000 c2 n2 read [[5,7]]";
 
@@ -150,6 +152,25 @@ mod tests {
             .unwrap()
             .text(&run)
             .assert_lacks("held");
+    }
+
+    #[test]
+    fn a_stall_within_a_backlog_is_left_out_only_once() {
+        let files = files(&record([&[(300, "n1 n0"), (300, "n1 n2")]; 3]));
+        let mut run = files.parse();
+        let at = Instant::from_millis;
+        run.backlogs = vec![at(5100)..at(5200)];
+        run.stalls = vec![Stall {
+            node: None,
+            end: at(5190),
+            time: Duration::from_millis(40),
+        }];
+
+        let [start, end] = [5000, 5300].map(|time| Mark {
+            time: at(time),
+            index: 0,
+        });
+        assert_eq!(run.time_held(start, end).as_millis(), 200);
     }
 
     #[test]
