@@ -21,21 +21,27 @@ fn assert_shows(explanation: &Explanation, expected: &[&str]) {
     }
 }
 
-#[test]
-fn a_wrong_sum_is_shown_with_the_first_bad_update() {
+/// Records a run of two nodes. For each increment, a client's node writes a sum to `seq-kv`.
+fn record_increments(increments: &[(u64, usize, i64, i64)]) -> Sample {
     let mut sample = Sample::new(&["n0", "n1"]);
-    for (at, client, delta, sum) in [
-        (10, 0, 2, 2),
-        (100, 0, 4, 6),
-        (200, 1, 1, 3),
-        (300, 1, 1, 4),
-    ] {
+    for &(at, client, delta, sum) in increments {
         let node = ["n0", "n1"][client];
         let add = format!(r#""op":"add","delta":{delta}"#);
         sample.add_op([at, at + 9], (client, node), &add, "");
         let write = format!(r#""type":"write","key":"sum","value":{sum}"#);
         sample.call_service(at + 1, node, "seq-kv", &write, WRITE_OK);
     }
+    sample
+}
+
+#[test]
+fn a_wrong_sum_is_shown_with_the_first_bad_update() {
+    let mut sample = record_increments(&[
+        (10, 0, 2, 2),
+        (100, 0, 4, 6),
+        (200, 1, 1, 3),
+        (300, 1, 1, 4),
+    ]);
     sample.add_op([900, 910], (0, "n0"), READ, r#""value":4"#);
     let read = r#""type":"read","key":"sum""#;
     sample.call_service(901, "n0", "seq-kv", read, r#""type":"read_ok","value":4"#);
@@ -101,14 +107,7 @@ fn a_write_that_changed_nothing_does_not_hide_the_harmful_one() {
 
 /// Explains a final read of 20, after n0 has added 2, and n1 has added 1 and written `sum`.
 fn explain_high_sum(sum: i64) -> Explanation {
-    let mut sample = Sample::new(&["n0", "n1"]);
-    for (at, client, delta, sum) in [(10, 0, 2, 2), (100, 1, 1, sum)] {
-        let node = ["n0", "n1"][client];
-        let add = format!(r#""op":"add","delta":{delta}"#);
-        sample.add_op([at, at + 9], (client, node), &add, "");
-        let write = format!(r#""type":"write","key":"sum","value":{sum}"#);
-        sample.call_service(at + 1, node, "seq-kv", &write, WRITE_OK);
-    }
+    let mut sample = record_increments(&[(10, 0, 2, 2), (100, 1, 1, sum)]);
     sample.add_op([900, 910], (0, "n0"), READ, r#""value":20"#);
     let reply = format!(r#""type":"read_ok","value":{sum}"#);
     sample.call_service(901, "n0", "seq-kv", r#""type":"read","key":"sum""#, &reply);
