@@ -183,8 +183,8 @@ impl Account<'_> {
         format!("{sentence}  {command} {dir} ITEM\n")
     }
 
-    /// Describes what went wrong inside the nodes, one paragraph per finding. A stuck goroutine or
-    /// an uncaught exception is always worth a mention. The rest only helps to explain a failure.
+    /// Describes what went wrong inside the nodes, one paragraph per finding. Stuck goroutines and
+    /// some exceptions are always worth a mention. The rest only helps to explain a failure.
     fn describe_node_trouble(&self) -> String {
         let result = self.result;
         let mut findings = Vec::new();
@@ -194,7 +194,7 @@ impl Account<'_> {
             findings.extend(result.describe_message_before_crash());
             findings.extend(result.describe_cpu_usage());
         } else {
-            findings.extend(result.describe_uncaught_exception());
+            findings.extend(result.warn_about_exception());
         }
 
         let paragraph = |finding: &String| self.layout.paragraph(0, 0, finding);

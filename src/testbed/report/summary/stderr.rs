@@ -93,17 +93,28 @@ impl ExplainedRun {
         self.describe_exception(Severity::Uncaught)
     }
 
+    /// Quotes the exception that is worth a warning, for a run that does not fail.
+    pub fn warn_about_exception(&self) -> Option<String> {
+        let has_failed = false;
+        self.describe_exception(self.mildest_to_quote(has_failed))
+    }
+
     /// Removes from `conclusion` the exception that is quoted on its own, with the user's line.
-    /// Unless the run `has_failed`, that only happens to an uncaught one.
     pub fn omit_quoted_exception(&self, conclusion: &str, has_failed: bool) -> String {
-        let mildest = if has_failed && !self.ranking().is_spoilt_by_stalls() {
+        match self.find_exception(self.mildest_to_quote(has_failed)) {
+            Some((_, exception)) => causes::omit_error(conclusion, exception.text()),
+            None => conclusion.into(),
+        }
+    }
+
+    /// An exception that the program may have caught matters only if the run `has_failed`, or if a
+    /// request timed out. A Python node that dies behind a wrapper script leaves no other sign.
+    fn mildest_to_quote(&self, has_failed: bool) -> Severity {
+        let has_trouble = has_failed || !self.counts.timeouts.is_empty();
+        if has_trouble && !self.ranking().is_spoilt_by_stalls() {
             Severity::Logged
         } else {
             Severity::Uncaught
-        };
-        match self.find_exception(mildest) {
-            Some((_, exception)) => causes::omit_error(conclusion, exception.text()),
-            None => conclusion.into(),
         }
     }
 

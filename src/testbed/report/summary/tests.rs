@@ -614,6 +614,32 @@ fn an_uncaught_exception_is_final_unless_it_is_about_a_timeout() {
 }
 
 #[test]
+fn a_logged_exception_is_a_warning_only_if_a_request_timed_out() {
+    for (exception, timeouts, warnings) in [
+        ("KeyError: 'n1'", 1, 1),
+        ("KeyError: 'n1'", 0, 0),
+        ("TimeoutError: n1", 1, 0),
+    ] {
+        let frame = "  File \"a.py\", line 3, in <module>";
+        let log = format!("Traceback (most recent call last):\n{frame}\n{exception}\n");
+        let mut diagnosis = Diagnosis::default();
+        diagnosis.read(log.as_bytes());
+
+        let timeout = Timeout {
+            node: 0,
+            period: Instant::from_millis(1000)..Instant::from_millis(6000),
+            is_final: false,
+        };
+        let mut run = result(400, &Options::new(Job::Test));
+        run.result.counts.timeouts = vec![timeout; timeouts];
+        run.result.counts.diagnoses.push(diagnosis);
+
+        assert!(run.passes());
+        assert_eq!(run.text().matches(exception).count(), warnings, "{log}");
+    }
+}
+
+#[test]
 fn a_stopped_reader_fails_however_busy_the_machine_is() {
     let mut run = delayed_run();
     run.result.counts.has_confirmed_stop = true;

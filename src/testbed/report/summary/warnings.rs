@@ -21,7 +21,7 @@ impl ExplainedRun {
 
         let mut warnings = Vec::from_iter(self.describe_race());
         if !fails {
-            warnings.extend(self.describe_uncaught_exception());
+            warnings.extend(self.warn_about_exception());
         }
         warnings.extend(self.counts.unfinished_line.clone());
         warnings.extend(self.describe_flood());
