@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::json::lesson_json::{Json, parse};
+use crate::json::lesson_json::{Json, parse, string};
 use crate::pages::{code_blocks, read};
 use crate::processes::files::list_visible;
 use crate::processes::{
@@ -85,14 +85,18 @@ fn a_misspelt_key_is_blamed_on_the_readers_line() {
     }
 }
 
-/// Plays the built-in story. Returns the bodies of the messages between nodes, by link.
-fn trace_links(dir: &Path, program: &str) -> BTreeMap<String, Vec<Json>> {
+/// Plays the built-in story, and returns the recorded events.
+fn trace(dir: &Path, program: &str) -> Vec<Json> {
     run_command(0, installed(dir, &format!("trace --bin {program}")));
-    let recording = dir.join("store/trace/latest/messages.jsonl");
+    let recording = std::fs::read_to_string(dir.join("store/trace/latest/messages.jsonl")).unwrap();
+    recording.lines().map(|line| parse(line).unwrap()).collect()
+}
 
+/// The bodies of the messages between nodes, by link.
+fn group_by_link(events: &[Json]) -> BTreeMap<String, Vec<Json>> {
     let mut links = BTreeMap::<_, Vec<_>>::new();
-    for line in std::fs::read_to_string(recording).unwrap().lines() {
-        let message = &parse(line).unwrap()["message"];
+    for event in events {
+        let message = &event["message"];
         let link = format!("{} {}", message["src"], message["dest"]);
         if link.matches("\"n").count() == 2 {
             links.entry(link).or_default().push(message["body"].clone());
@@ -108,9 +112,19 @@ fn the_last_node_sends_the_readmes_offsets_values_and_acks() {
     let dir = write_examples("offsets");
     run_command(0, compiler(&["underneath-5-offsets.rs"]).current_dir(&dir));
 
-    let expected = trace_links(&dir, "star");
+    let expected = group_by_link(&trace(&dir, "star"));
     assert_eq!(expected.len(), 4, "both leaves should talk with the hub");
-    assert_eq!(trace_links(&dir, "./underneath-5-offsets"), expected);
+
+    // In real time, a stall can make a value miss its batch, or an ack lose its race with the
+    // retransmission. Only a run that recorded a stall is repeated, and at most twice.
+    let mut events = trace(&dir, "./underneath-5-offsets");
+    for _ in 0..2 {
+        let has_stalled = events.iter().any(|it| it["event"] == string("stall"));
+        if has_stalled && group_by_link(&events) != expected {
+            events = trace(&dir, "./underneath-5-offsets");
+        }
+    }
+    assert_eq!(group_by_link(&events), expected);
 }
 
 /// Runs the commands above each `shell` block in one directory, in the page's order. The block
