@@ -353,16 +353,22 @@ pub fn omit_error(conclusion: &str, error: &str) -> String {
     conclusion.replace(&quote_error(error), "logged an error.")
 }
 
-/// Whether `word` appears on its own: not inside a longer word, a number, a date or a time of day.
+/// Whether `word` appears on its own: not inside a longer word, a number, a date, a time of day or
+/// a place in a source file.
 fn has_word(text: &str, word: &str) -> bool {
+    const BEFORE_LINE_NUMBER: [&str; 6] = ["\", line ", ".go:", ".java:", ".js:", ".py:", ".rs:"];
+
     fn continues(mut chars: impl Iterator<Item = char>) -> bool {
         match chars.next() {
             Some('.' | '/' | ':' | '-') => chars.next().is_some_and(|c| c.is_ascii_digit()),
             next => next.is_some_and(|c| c.is_alphanumeric() || c == '_'),
         }
     }
+
     text.match_indices(word).any(|(at, _)| {
-        !continues(text[..at].chars().rev()) && !continues(text[at + word.len()..].chars())
+        let (before, after) = (&text[..at], &text[at + word.len()..]);
+        let is_line_number = BEFORE_LINE_NUMBER.iter().any(|it| before.ends_with(it));
+        !is_line_number && !continues(before.chars().rev()) && !continues(after.chars())
     })
 }
 
@@ -401,6 +407,21 @@ mod tests {
             "value:12",
             "12: stored",
         ] {
+            assert!(has_word(line, "12"), "12 should match in {line:?}");
+        }
+    }
+
+    #[test]
+    fn line_numbers_are_not_mistaken_for_values() {
+        for line in [
+            r#"  File "/home/me/a.py", line 12, in <module>"#,
+            "main.go:12: got 3",
+            "[src/main.rs:12] got 3",
+            "\tat A.f(A.java:12)",
+        ] {
+            assert!(!has_word(line, "12"), "12 should not match in {line:?}");
+        }
+        for line in ["main.go:12: got 12", "body.message:12"] {
             assert!(has_word(line, "12"), "12 should match in {line:?}");
         }
     }
