@@ -105,6 +105,14 @@ fn group_by_link(events: &[Json]) -> BTreeMap<String, Vec<Json>> {
     links
 }
 
+/// Whether stalls can have changed the story's messages. Its closest race is between the value
+/// that reaches the hub at 120 ms and the flush at 190 ms.
+fn may_stalls_matter(events: &[Json]) -> bool {
+    let stalls = events.iter().filter(|it| it["event"] == string("stall"));
+    let stalled_us: usize = stalls.map(|stall| stall["length"].count()).sum();
+    stalled_us >= 70_000
+}
+
 /// The README shows the star in this story, and `outputs.rs` checks that.
 #[test]
 #[ignore = "compiles Rust, and plays a story in real time: ./run.sh lesson"]
@@ -115,12 +123,10 @@ fn the_last_node_sends_the_readmes_offsets_values_and_acks() {
     let expected = group_by_link(&trace(&dir, "star"));
     assert_eq!(expected.len(), 4, "both leaves should talk with the hub");
 
-    // In real time, a stall can make a value miss its batch, or an ack lose its race with the
-    // retransmission. Only a run that recorded a stall is repeated, and at most twice.
+    // This node runs in real time. A mismatch that stalls can explain gets up to two more runs.
     let mut events = trace(&dir, "./underneath-5-offsets");
     for _ in 0..2 {
-        let has_stalled = events.iter().any(|it| it["event"] == string("stall"));
-        if has_stalled && group_by_link(&events) != expected {
+        if group_by_link(&events) != expected && may_stalls_matter(&events) {
             events = trace(&dir, "./underneath-5-offsets");
         }
     }
