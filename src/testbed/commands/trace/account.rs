@@ -183,8 +183,8 @@ impl Account<'_> {
         format!("{sentence}  {command} {dir} ITEM\n")
     }
 
-    /// Describes what went wrong inside the nodes, one paragraph per finding. Stuck goroutines and
-    /// some exceptions are always worth a mention. The rest only helps to explain a failure.
+    /// Describes what went wrong inside the nodes, one paragraph per finding. A story that does not
+    /// fail gets only those that would be warnings in a run.
     fn describe_node_trouble(&self) -> String {
         let result = self.result;
         let mut findings = Vec::new();
