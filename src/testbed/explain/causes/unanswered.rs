@@ -628,7 +628,7 @@ impl<'a> Requests<'a> {
                 "{name} last answered a request in time at {}; the next {count} timed out.",
                 seconds(since.time)
             ),
-            None => format!("all {count} requests to {name} timed out."),
+            None => format!("{name}'s clients timed out on all {count} requests."),
         };
 
         // What the node sent and logged afterwards helps to tell a crash from a hang.
@@ -684,8 +684,8 @@ impl<'a> Requests<'a> {
         (text, [last].into_iter().chain(next).collect())
     }
 
-    /// Detects a node that left many requests of one type unanswered: "3 of 10 read requests to n0
-    /// timed out." The type is that of the first unexcused timeout.
+    /// Detects a node that left many requests of one type unanswered: "n0's clients timed out on 3
+    /// of 10 read requests." The type is that of the first unexcused timeout.
     fn find_gaps(&self) -> Option<Silence> {
         let first = self.unexcused().next()?;
         let kind = first.message.kind();
@@ -705,7 +705,7 @@ impl<'a> Requests<'a> {
 
         let name = self.name;
         let timeouts = same_kind().filter(|each| each.is_unanswered).count();
-        let text = format!("{timeouts} of {total} {kind} requests to {name} timed out.");
+        let text = format!("{name}'s clients timed out on {timeouts} of {total} {kind} requests.");
         Some(Silence {
             is_total: false,
             ..self.report(Symptom::Gaps, text, &requests, self.last_contact(first))
