@@ -112,34 +112,39 @@ impl Parser<'_> {
             return Err("expected a string");
         }
 
-        // Escapes count in UTF-16, where a character may take two units. Half of such a pair is
-        // no character, and replacing it would change the sender's data.
-        let mut units = Vec::new();
+        let mut text = self.take_while(is_plain).to_owned();
         loop {
             match self.character()? {
-                '"' => return String::from_utf16(&units).or(Err("half a surrogate pair")),
-                '\\' => units.push(self.escape()?),
+                '"' => return Ok(text),
+                '\\' if self.take("u") => text += &self.unicode_escapes()?,
+                '\\' => text.push(self.escape()?),
                 '\0'..' ' => return Err("a control character needs an escape"),
-                other => units.extend_from_slice(other.encode_utf16(&mut [0; 2])),
+                other => text.push(other),
             }
         }
     }
 
-    /// Reads what follows a backslash, and returns the UTF-16 unit that it stands for.
-    fn escape(&mut self) -> Parsed<u16> {
-        let character = match self.character()? {
-            '"' => '"',
-            '\\' => '\\',
-            '/' => '/',
-            'b' => '\x08',
-            'f' => '\x0c',
-            'n' => '\n',
-            'r' => '\r',
-            't' => '\t',
-            'u' => return self.four_hex_digits(),
-            _ => return Err("unknown escape"),
-        };
-        Ok(character as u16)
+    /// Reads what follows a backslash, and returns the character that it stands for.
+    fn escape(&mut self) -> Parsed<char> {
+        match self.character()? {
+            itself @ ('"' | '\\' | '/') => Ok(itself),
+            'b' => Ok('\x08'),
+            'f' => Ok('\x0c'),
+            'n' => Ok('\n'),
+            'r' => Ok('\r'),
+            't' => Ok('\t'),
+            _ => Err("unknown escape"),
+        }
+    }
+
+    /// Reads a run of `\u` escapes. They count in UTF-16, where a character may take two units.
+    /// Half of such a pair is no character, and replacing it would change the sender's data.
+    fn unicode_escapes(&mut self) -> Parsed<String> {
+        let mut units = vec![self.four_hex_digits()?];
+        while self.take("\\u") {
+            units.push(self.four_hex_digits()?);
+        }
+        String::from_utf16(&units).or(Err("half a surrogate pair"))
     }
 
     fn four_hex_digits(&mut self) -> Parsed<u16> {
@@ -160,8 +165,8 @@ impl Parser<'_> {
         if self.take(".") {
             self.digits()?;
         }
-        let exponents = ["e+", "e-", "e", "E+", "E-", "E"];
-        if exponents.iter().any(|exponent| self.take(exponent)) {
+        if self.take("e") || self.take("E") {
+            self.rest = self.rest.strip_prefix(['+', '-']).unwrap_or(self.rest);
             self.digits()?;
         }
 
@@ -170,12 +175,10 @@ impl Parser<'_> {
     }
 
     fn digits(&mut self) -> Parsed<()> {
-        let is_digit = |character: char| character.is_ascii_digit();
-        if !self.rest.starts_with(is_digit) {
-            return Err("expected a digit");
+        match self.take_while(|byte| byte.is_ascii_digit()) {
+            "" => Err("expected a digit"),
+            _ => Ok(()),
         }
-        self.rest = self.rest.trim_start_matches(is_digit);
-        Ok(())
     }
 
     fn character(&mut self) -> Parsed<char> {
@@ -191,13 +194,20 @@ impl Parser<'_> {
         after.is_some()
     }
 
+    fn take_while(&mut self, is_wanted: impl Fn(u8) -> bool) -> &str {
+        let end = self.rest.bytes().position(|byte| !is_wanted(byte));
+        let (taken, rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
+        self.rest = rest;
+        taken
+    }
+
     fn take_after_spaces(&mut self, word: &str) -> bool {
         self.skip_spaces();
         self.take(word)
     }
 
     fn skip_spaces(&mut self) {
-        self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r']);
+        self.take_while(|byte| matches!(byte, b' ' | b'\t' | b'\n' | b'\r'));
     }
 }
 
@@ -227,7 +237,16 @@ impl Display for Json {
     }
 }
 
+/// Whether a string can hold this byte without an escape. That includes all beyond ASCII.
+fn is_plain(byte: u8) -> bool {
+    !matches!(byte, b'"' | b'\\' | 0..b' ')
+}
+
 fn write_string(out: &mut Formatter<'_>, text: &str) -> fmt::Result {
+    if text.bytes().all(is_plain) {
+        return write!(out, "\"{text}\"");
+    }
+
     write!(out, "\"")?;
     for character in text.chars() {
         match character {

@@ -11,6 +11,7 @@
 
 use std::cmp::Ordering;
 use std::fmt::Display;
+use std::io::Write;
 use std::rc::Rc;
 
 use super::json::{self, Json, string};
@@ -60,10 +61,11 @@ pub type Field<'a> = (&'static str, &'a dyn Display);
 pub fn write(out: &mut Vec<u8>, src: &str, dest: &str, kind: &str, fields: &[Field<'_>]) {
     let (src, dest, kind) = (string(src), string(dest), string(kind));
 
-    // A raw string, `r#"…"#`, may hold quotes. In `format!`, `{{` stands for one brace.
-    out.extend(format!(r#"{{"src":{src},"dest":{dest},"body":{{"type":{kind}"#).as_bytes());
+    // A raw string, `r#"…"#`, may hold quotes. In `write!`, `{{` stands for one brace. Writing to
+    // a `Vec` cannot fail.
+    let _ = write!(out, r#"{{"src":{src},"dest":{dest},"body":{{"type":{kind}"#);
     for (name, value) in fields {
-        out.extend(format!(r#","{name}":{value}"#).as_bytes());
+        let _ = write!(out, r#","{name}":{value}"#);
     }
 
     // Close the body and the envelope.
@@ -97,9 +99,7 @@ impl<'a> Message<'a> {
         if let Some(msg_id) = self.body.get("msg_id") {
             let id = if id.is_empty() { self.dest } else { id };
             let in_reply_to: Field<'_> = ("in_reply_to", msg_id);
-            let mut all_fields = vec![in_reply_to];
-            all_fields.extend(fields);
-            write(out, id, self.src, kind, &all_fields);
+            write(out, id, self.src, kind, &[&[in_reply_to], fields].concat());
         }
     }
 
@@ -293,7 +293,7 @@ pub fn list<'a>(values: impl IntoIterator<Item = &'a Value>) -> String {
     format!("[{}]", texts.join(","))
 }
 
-/// This is no part of the protocol, and a port needs none. `hubcast` looks for these bytes in a
-/// program called `star`, to tell ours from yours. `used` keeps the compiler from dropping them.
+/// This is no part of the protocol, and a port needs none. The testbed recognises a star by these
+/// bytes, and can then run it in virtual time. `used` keeps the compiler from dropping them.
 #[used]
 static SIGNATURE: [u8; 23] = *b"hubcast-library-4f1c9a7";
