@@ -2,7 +2,7 @@
 """The star: a small broadcast node that loses no values. star.rs is the Rust version.
 
 The first node is the hub and the rest are leaves. A leaf forwards each new value to the
-hub immediately. The hub batches values briefly, then sends each leaf one message.
+hub immediately, unless it is busy. The hub batches values, then sends each leaf one message.
 The values from one node to another form a numbered stream, as in TCP. Nodes send this:
 
     {"type": "delta", "offset": 7, "values": [41, 42], "ack": 12}
@@ -10,7 +10,7 @@ The values from one node to another form a numbered stream, as in TCP. Nodes sen
 "You have my first 7 values. Here are the rest. I have your first 12."
 If a message is dropped, the next one supersedes it, so nobody needs to notice.
 A value is any JSON, and a long backlog travels 1 MiB at a time. Every delta resends all
-unacknowledged values, so the bytes sent grow with the square of the rate of new values.
+unacknowledged values, so under load each value travels several times.
 A restarted node comes back empty, and can lose later values too or retransmit them forever.
 """
 import json
@@ -26,6 +26,8 @@ RETRANSMIT_AFTER = 1.4    # No ack after ACK_DELAY and a round trip? Retransmit.
 NEVER = inf
 
 FULL_DELTA = 1 << 20      # A delta takes no more values once it holds this many bytes of them.
+BUSY_LINK = 256           # A leaf batches too while this many bytes of values await an ack.
+MAX_LINE = 16 << 20       # Longer lines are dropped.
 MAX_LENGTH = 1 << 20      # The longest value that a client may send, in bytes of JSON.
 MAX_DEPTH = 100           # The deepest, in nested arrays and objects.
 
@@ -47,17 +49,26 @@ class Link:
 
     def next_values(self):
         """The unacknowledged values, or as many of them as fill a delta."""
-        end, length = 0, 0
-        while end < len(self.unacked) and length < FULL_DELTA:
-            length += len(self.unacked[end])
-            end += 1
-        return self.unacked[:end]
+        return self.unacked[:count_to_fill(self.unacked, FULL_DELTA)]
+
+    def is_busy(self) -> bool:
+        return count_to_fill(self.unacked, BUSY_LINK) is not None
+
+
+def count_to_fill(values: "list[bytes]", size: int) -> "int | None":
+    """How many of the values it takes to fill `size` bytes, or None if even all of them do not."""
+    for taken, value in enumerate(values, start=1):
+        size -= len(value)
+        if size <= 0:
+            return taken
+    return None
 
 
 def init(name, nodes):
     """Every node gets the same list, so they agree on the hub without communicating."""
     global me, is_hub, links
-    if not nodes or not all(isinstance(n, str) and n.isprintable() for n in [name, *nodes]):
+    are_names = all(isinstance(n, str) and n.isprintable() for n in [name, *nodes])
+    if not (name and nodes and are_names):
         raise ValueError("node_id and node_ids must name nodes")
 
     me, is_hub = name, name == nodes[0]
@@ -72,9 +83,10 @@ def add_value(value, sender):
 
     for name, link in links.items():
         if name != sender:
+            wait = BATCH_TIME if is_hub or link.is_busy() else 0
             link.unacked.append(value)
             if not link.has_backlog:  # The first value in a batch sets the batch's deadline.
-                link.send_at = min(link.send_at, clock() + (BATCH_TIME if is_hub else 0))
+                link.send_at = min(link.send_at, clock() + wait)
 
 
 def handle_delta(sender, offset, values, ack):
@@ -82,9 +94,7 @@ def handle_delta(sender, offset, values, ack):
     if sender not in links:
         raise ValueError("a delta from a node that is not a neighbour")
     link = links[sender]
-
-    # Under load most values are repeats. A number is already text, so it is cheap to skip.
-    texts = [encode(value) for value in values if type(value) is not bytes or value not in seen]
+    texts = [encode(value) for value in values]
 
     # A lower ack was delayed. A higher one was meant for an earlier run of this node.
     if link.acked < ack <= link.sent:
@@ -99,6 +109,8 @@ def handle_delta(sender, offset, values, ack):
     link.received = max(link.received, offset + len(values))
     if values:  # Acknowledge duplicates too, in case the first ack was dropped.
         link.ack_at = min(link.ack_at, clock() + ACK_DELAY)
+    if count_to_fill(texts, FULL_DELTA):  # Its sender can send nothing new until it has our ack.
+        link.ack_at = clock()
 
     for text in texts:
         add_value(text, sender)
@@ -128,6 +140,8 @@ def handle_message(src, body):
 
 def handle_line(line):
     """Replies to the line if it has a `msg_id`. Raises ValueError if it is ignored."""
+    if len(line) > MAX_LINE:
+        raise ValueError("the line is too long")
     message = parse(line)
     src, dest = field(message, "src", str), field(message, "dest", str)
     body = field(message, "body", dict)
@@ -145,17 +159,24 @@ def handle_line(line):
         raise ValueError(reply["text"])
 
 
-def end_turn():
+def end_turn(now: float) -> None:
     """Sends whatever is due, at most one message per neighbour."""
     for name, link in links.items():
-        if min(link.send_at, link.ack_at) <= clock():
+        if min(link.send_at, link.ack_at) <= now:
             values = link.next_values()
             send(me, name, type="delta", offset=link.acked, values=join(values), ack=link.received)
 
             link.sent = link.acked + len(values)
             link.has_backlog = len(values) < len(link.unacked)
-            link.send_at = clock() + RETRANSMIT_AFTER if values else NEVER
+            link.send_at = now + RETRANSMIT_AFTER if values else NEVER
             link.ack_at = NEVER
+
+
+def postpone_retransmissions(seconds: float) -> None:
+    """The node reads no acks while it writes, so one slow write would otherwise cause the next."""
+    for link in links.values():
+        if link.sent == link.acked + len(link.unacked) or link.has_backlog:
+            link.send_at += seconds
 
 
 # That is the whole protocol. The rest is JSON and I/O, where `bytes` always hold JSON text.
@@ -230,6 +251,7 @@ def turns():
             rest += block
             if b"\n" in block:
                 *lines, rest = rest.split(b"\n")
+            del rest[MAX_LINE + 1:]  # An overlong line must not exhaust memory.
         yield lines
 
     if rest:
@@ -242,4 +264,7 @@ for lines in turns():
             handle_line(line)
         except (ValueError, RecursionError) as error:
             print("ignored:", error, file=sys.stderr)
-    end_turn()
+
+    start = clock()
+    end_turn(start)
+    postpone_retransmissions(clock() - start)

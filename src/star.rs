@@ -1,7 +1,7 @@
 //! A broadcast node small enough to read in one sitting and port to any language.
 //!
 //! The first node is the hub and the rest are leaves. A leaf forwards each new value to the hub
-//! immediately. The hub batches values briefly, then sends each leaf one message:
+//! immediately, unless it is busy. The hub batches values briefly, then sends each leaf one message:
 //!
 //! ```text
 //! client -> leaf -> hub (collects for up to 190 ms) -> all other leaves
@@ -25,8 +25,8 @@
 //! node, overcomes them:
 //!
 //! - It does not adapt. Its timers are constants tuned for 100 ms of latency (`timetable.md`).
-//! - It resends every unacknowledged value in every delta, so the bytes that it sends grow with the
-//!   square of the rate of new values (chapter 6).
+//! - It resends every unacknowledged value in every delta, so under load each value travels several
+//!   times (chapter 6).
 //! - It never gives up on a neighbour. An unreachable one gets the same values forever (chapter 6).
 //! - Values stop spreading while the hub is cut off (chapter 7).
 //! - A restarted node comes back empty, and its neighbours do not notice (chapter 8). They still
@@ -64,7 +64,7 @@ use json::Json;
 use message::{ErrorCode, Field, Message, Refusal, Value};
 use stdio::Input;
 
-/// How long the hub batches values. With two hops of 100 ms, a value takes at most 390 ms unless a
+/// How long a node batches values. With two hops of 100 ms, a value takes at most 390 ms unless a
 /// message is dropped. Challenge 3d allows a median of 400 ms and a maximum of 600 ms.
 const BATCH_TIME: Duration = Duration::from_millis(190);
 
@@ -78,6 +78,10 @@ const RETRANSMIT_AFTER: Duration = Duration::from_millis(1400);
 
 /// A delta takes no more values once it holds this many bytes of them, so that it fits in a line.
 const FULL_DELTA: usize = 1 << 20;
+
+/// A leaf batches too while this many bytes of values await an ack, much as in Nagle's algorithm.
+/// A delta for each new value would repeat them all, so bytes would grow with the rate squared.
+const BUSY_LINK: usize = 256;
 
 /// A neighbour, and the streams to and from it.
 ///
@@ -95,7 +99,7 @@ struct Link {
     /// How many values we have received from the neighbour. This is our ack.
     received: usize,
     /// When to send `unacked`, or `None` if that is empty. It is one of three deadlines:
-    /// - the end of a batch of new values, which at a leaf is at once;
+    /// - the end of a batch of new values, which is at once at a leaf that is not busy;
     /// - a retransmission, if we have sent a delta and are waiting for its ack;
     /// - the next part of a backlog, as soon as an ack has made room for it.
     send_at: Option<Instant>,
@@ -108,14 +112,19 @@ struct Link {
 impl Link {
     /// The unacknowledged values, or as many of them as fill a delta.
     fn next_values(&self) -> &[Value] {
-        let mut end = 0;
-        let mut bytes = 0;
-        while end < self.unacked.len() && bytes < FULL_DELTA {
-            bytes += self.unacked[end].length();
-            end += 1;
-        }
-        &self.unacked[..end]
+        let count = count_to_fill(&self.unacked, FULL_DELTA);
+        &self.unacked[..count.unwrap_or(self.unacked.len())]
     }
+}
+
+/// How many of `values` it takes to fill `size` bytes, or `None` if even all of them do not.
+fn count_to_fill(values: &[Value], size: usize) -> Option<usize> {
+    let (mut count, mut bytes) = (0, 0);
+    while bytes < size {
+        bytes += values.get(count)?.length();
+        count += 1;
+    }
+    Some(count)
 }
 
 /// The node. It has no clock and does no I/O: the caller passes in the time and the messages.
@@ -200,6 +209,9 @@ impl Star {
 
     /// Links the hub to every leaf, or a leaf to the hub.
     fn init(&mut self, id: &str, nodes: &[&str]) -> Result<(), String> {
+        if id.is_empty() {
+            return Err("node_id is empty".into());
+        }
         let (hub, leaves) = nodes.split_first().ok_or("node_ids is empty")?;
         self.id = id.into();
         self.is_hub = *hub == id;
@@ -220,9 +232,10 @@ impl Star {
             return;
         }
 
-        let send_at = if self.is_hub { now + BATCH_TIME } else { now };
         for link in &mut self.links {
             if link.neighbour != sender {
+                let is_batching = self.is_hub || count_to_fill(&link.unacked, BUSY_LINK).is_some();
+                let send_at = if is_batching { now + BATCH_TIME } else { now };
                 link.unacked.push(value.clone());
                 // The first value in a batch sets the batch's deadline. If only a retransmission
                 // is pending, the new value brings it forward.
@@ -265,8 +278,14 @@ impl Star {
             link.ack_at = Some(now + ACK_DELAY);
         }
 
-        for value in values {
-            self.add_value(now, &Value::new(value), sender);
+        // The sender of a full delta can send nothing new until it has our ack.
+        let values = Vec::from_iter(values.iter().map(Value::new));
+        if count_to_fill(&values, FULL_DELTA).is_some() {
+            link.ack_at = Some(now);
+        }
+
+        for value in &values {
+            self.add_value(now, value, sender);
         }
         Ok(())
     }
@@ -299,6 +318,17 @@ impl Star {
         }
     }
 
+    /// Call this with the `time` that it took to write the deltas. The node could read no acks
+    /// meanwhile, so one slow write would otherwise cause the next.
+    pub fn postpone_retransmissions(&mut self, time: Duration) {
+        for link in &mut self.links {
+            let has_sent_all = link.sent == link.acked + link.unacked.len();
+            if has_sent_all || link.has_backlog {
+                link.send_at = link.send_at.map(|deadline| deadline + time);
+            }
+        }
+    }
+
     /// Returns when the next message is due, or `None` if there is nothing to send.
     pub fn poll_timeout(&self) -> Option<Instant> {
         // Both deadlines of each link, without those that are `None`.
@@ -310,7 +340,7 @@ impl Star {
     }
 }
 
-/// Runs the event loop. Each turn sleeps until a line arrives or a message is due, handles the
+/// Runs the event loop. Each turn sleeps until a line arrives or a message is due, replies to the
 /// lines that one read completes, and sends whatever is due.
 ///
 /// In other languages, `select` with a timeout can wait for both.
@@ -331,11 +361,14 @@ pub fn main() -> io::Result<()> {
             if let Err(reason) = result {
                 stdio::log(&format!("ignored: {reason}"));
             }
+            stdio::drain_if_full(&mut out, &output)?;
         }
+        stdio::drain(&mut out, &output)?;
 
+        let now = Instant::now();
         star.end_turn(now, &mut out);
-        stdio::write_all(&output, &out)?;
-        out.clear();
+        stdio::drain(&mut out, &output)?;
+        star.postpone_retransmissions(now.elapsed());
     }
     Ok(())
 }

@@ -90,7 +90,8 @@ fn redirecting_stdout_to_dev_null_is_not_an_error() {
 
 #[test]
 fn drops_log_records_instead_of_blocking_on_an_unread_stderr() {
-    const MALFORMED: usize = 2000;
+    // Their warnings overflow the node's queue and a pipe, which holds 1 MiB with 64 KiB pages.
+    const MALFORMED: usize = 10_000;
     let mut child = spawn_with_pipes(hubcast(&[]));
     let mut stdin = child.stdin.take().unwrap();
     let mut stdout = BufReader::new(child.stdout.take().unwrap());
@@ -134,7 +135,7 @@ fn drops_log_records_instead_of_blocking_on_an_unread_stderr() {
 fn an_unread_stderr_does_not_keep_the_node_from_exiting() {
     let mut child = spawn_with_pipes(hubcast(&[]));
     let mut stdin = child.stdin.take().unwrap();
-    stdin.write_all("x\n".repeat(10_000).as_bytes()).unwrap();
+    stdin.write_all("x\n".repeat(30_000).as_bytes()).unwrap();
     drop(stdin);
     let _unread = child.stderr.take();
     assert_eq!(child.wait().unwrap().code(), Some(0));

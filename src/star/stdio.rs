@@ -84,10 +84,19 @@ impl Input {
     }
 }
 
-/// Writes all of `bytes` to `file`. It waits for room, even if the descriptor is non-blocking.
+/// Drains `out` if it would fill a pipe, so that a burst of long replies cannot exhaust memory.
+pub fn drain_if_full(out: &mut Vec<u8>, file: &File) -> io::Result<()> {
+    if out.len() >= READ_SIZE {
+        drain(out, file)?;
+    }
+    Ok(())
+}
+
+/// Moves all of `out` to `file`. It waits for room, even if the descriptor is non-blocking.
 ///
 /// A shared `&File` is enough to write with, since the position and the buffer are the kernel's.
-pub fn write_all(mut file: &File, mut bytes: &[u8]) -> io::Result<()> {
+pub fn drain(out: &mut Vec<u8>, mut file: &File) -> io::Result<()> {
+    let mut bytes = out.as_slice();
     while !bytes.is_empty() {
         match file.write(bytes) {
             Ok(0) => return Err(ErrorKind::WriteZero.into()),
@@ -98,6 +107,7 @@ pub fn write_all(mut file: &File, mut bytes: &[u8]) -> io::Result<()> {
             Err(error) => return Err(error),
         }
     }
+    out.clear();
     Ok(())
 }
 

@@ -50,6 +50,24 @@ fn every_fate_of_the_first_four_messages_is_survived() {
 }
 
 #[test]
+fn a_burst_through_a_leaf_survives_drops() {
+    let mut cluster = Cluster::new(3, "a third of the messages were dropped".into());
+    for time in 0..150 {
+        cluster.write(time, 1);
+    }
+
+    let random = &mut Random(0);
+    cluster.run(|now, _, _| {
+        let is_dropped = now < 3000 && random.below(3) == 0;
+        if is_dropped {
+            Vec::new()
+        } else {
+            vec![LATENCY]
+        }
+    });
+}
+
+#[test]
 fn random_faults_are_survived() {
     let chosen = std::env::var("SEED").map(|seed| seed.parse().expect("SEED is a number"));
     for seed in chosen.map_or(0..=99, |seed| seed..=seed) {

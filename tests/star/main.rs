@@ -6,7 +6,7 @@
 //! | `cluster.rs` | the star's promises, with several nodes on a faulty network |
 //! | `message.rs` | `star/message.rs`: requests, replies, errors and values |
 //! | `json.rs` | `star/json.rs`: the parser and the writer |
-//! | `stdio.rs` | `star/stdio.rs` and `main`: the real process, over pipes |
+//! | `stdio.rs` | `star/stdio.rs` and `main`: the real process, over sockets |
 
 #[path = "../../src/star.rs"]
 #[allow(unused)] // No test calls `main`.

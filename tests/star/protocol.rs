@@ -210,7 +210,7 @@ fn a_restarted_node_joins_its_neighbours_stream_in_the_middle() {
     leaf.at(1000).sends("n0", only_ack(51));
 }
 
-// Backlogs
+// Heavy load
 
 const MIB: usize = 1 << 20;
 
@@ -220,12 +220,56 @@ fn long(bytes: usize) -> String {
 }
 
 #[test]
+fn a_leaf_batches_while_256_bytes_await_an_ack() {
+    let (mut leaf, long) = (Node::leaf(), long(255));
+    leaf.at(0).accepts(&long);
+    leaf.at(0).sends("n0", delta([&long]));
+    leaf.at(10).accepts(6);
+    leaf.at(10).sends("n0", delta([&long, "6"]));
+
+    leaf.at(20).accepts(7);
+    leaf.at(209).accepts(8);
+    leaf.at(210).sends("n0", delta([&long, "6", "7", "8"]));
+
+    leaf.at(300).receives("n0", only_ack(3));
+    leaf.at(300).accepts(9);
+    leaf.at(300).sends("n0", delta([8, 9]).offset(3));
+}
+
+#[test]
+fn a_full_delta_is_acknowledged_at_once() {
+    let (mut leaf, long) = (Node::leaf(), long(MIB - 1));
+    leaf.at(0).receives("n0", delta([&long]));
+    leaf.at(100).receives("n0", delta([&long, "7"]));
+    leaf.at(100).sends("n0", only_ack(2));
+    leaf.sleeps();
+}
+
+#[test]
+fn a_slow_write_postpones_a_retransmission_but_no_batch() {
+    let mut hub = Node::hub();
+    hub.at(0).receives("n1", delta([7]));
+    hub.at(100).receives("n2", delta([8]));
+    hub.at(190).sends("n2", delta([7]).ack(1));
+    hub.at(190).writes_for(50);
+    hub.at(290).sends("n1", delta([8]).ack(1));
+    hub.at(290).writes_for(2000);
+
+    hub.at(3640).sends("n2", delta([7]).ack(1));
+    hub.at(3690).sends("n1", delta([8]).ack(1));
+}
+
+#[test]
 fn a_delta_takes_values_until_it_holds_a_mebibyte() {
     let (mut leaf, long) = (Node::leaf(), long(MIB - 1));
     leaf.at(0).accepts(&long);
     leaf.at(0).accepts(7);
     leaf.at(0).accepts(8);
     leaf.at(0).sends("n0", delta([&long, "7"]));
+
+    // The 8 is no batch that is due: it waits for an ack.
+    leaf.at(0).writes_for(2000);
+    leaf.at(3400).sends("n0", delta([&long, "7"]));
 }
 
 #[test]
@@ -255,6 +299,7 @@ fn requests_before_init_are_rejected_and_have_no_effect() {
     leaf.replies(READ, Body::Error(11));
     leaf.ignores(wire::line("n0", "n1", &delta([8]).fields()));
     leaf.replies(&init("n1", 0), Body::Error(12));
+    leaf.replies(&init("", 3), Body::Error(12));
 
     leaf.replies(&init("n1", 3), Body::InitOk);
     leaf.has([0; 0]);

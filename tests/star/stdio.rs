@@ -124,20 +124,57 @@ fn the_star_sleeps_while_a_slow_reader_catches_up() {
 }
 
 #[test]
+fn replies_do_not_pile_up_in_memory() {
+    let mut star = Process::alone();
+    star.write(request(1, &broadcast("9".repeat(300_000))));
+    star.expect_reply(1, Body::BroadcastOk);
+    let before = star.wait_until_asleep();
+
+    // These replies take 30 MB.
+    star.write(request(2, READ).repeat(100));
+    star.wait_for_output();
+    let after = star.wait_until_asleep();
+    assert!(after < before + (8 << 20), "{before} bytes grew to {after}");
+}
+
+#[test]
+fn a_slow_write_causes_no_retransmission() {
+    let (mut star, value) = (Process::start(), "9".repeat(1 << 20));
+    star.init(2);
+    star.write(request(1, &broadcast(&value)));
+    star.expect_reply(1, Body::BroadcastOk);
+
+    // The delta is larger than a socket's buffer, so the write outlasts the timeout of 1.4 s.
+    star.wait_for_output();
+    thread::sleep(Duration::from_millis(1500));
+    star.end_input();
+    assert_eq!(star.read(), Sent::delta("n0", "n1", delta([&value])));
+    assert!(star.stdout.fill_buf().unwrap().is_empty(), "a second delta");
+}
+
+#[test]
 fn a_closed_stdout_ends_the_star_with_an_error() {
     let mut star = Process::alone();
-    let stdout = star.stdout.get_ref();
-    stdout.shutdown(std::net::Shutdown::Read).unwrap();
-    star.write(request(1, READ));
-    assert_eq!(star.wait_for_exit(), Some(1));
+    // Replacing our end closes it. After a mere `shutdown`, a Mac would discard the star's writes.
+    *star.stdout.get_mut() = UnixStream::pair().unwrap().0;
+
+    // A process that another test is starting can keep the socket open for a moment.
+    let status = wait_for("exit", || {
+        let _ = star.stdin.write_all(request(1, READ).as_bytes());
+        star.child.try_wait().unwrap()
+    });
+    assert_eq!(status.code(), Some(1));
 }
 
 #[test]
 fn an_unread_stderr_does_not_stop_the_star() {
+    // A pipe holds up to 16 pages of up to 64 KiB, and these lines log more than that.
+    const LINES: usize = 30_000;
+
     let mut star = Process::alone();
-    star.write("x\n".repeat(3000));
+    star.write("x\n".repeat(LINES));
     star.expect_values([0; 0]);
-    assert!((1..3000).contains(&star.finish()), "the log should be cut");
+    assert!((1..LINES).contains(&star.finish()), "the log should be cut");
 }
 
 #[test]
@@ -237,6 +274,12 @@ impl Process {
     }
 
     #[track_caller]
+    fn wait_for_output(&mut self) {
+        let result = self.stdout.fill_buf();
+        result.expect("the star should send a message");
+    }
+
+    #[track_caller]
     fn read(&mut self) -> Sent {
         let mut line = String::new();
         let result = self.stdout.read_line(&mut line);
@@ -259,17 +302,13 @@ impl Process {
     #[track_caller]
     fn finish(mut self) -> usize {
         self.end_input();
-        assert_eq!(self.wait_for_exit(), Some(0));
+        let status = wait_for("exit", || self.child.try_wait().unwrap());
+        assert_eq!(status.code(), Some(0));
         assert_eq!(self.stdout.fill_buf().unwrap(), []);
 
         let (mut stderr, mut log) = (self.child.stderr.take().unwrap(), String::new());
         stderr.read_to_string(&mut log).unwrap();
         log.matches('\n').count()
-    }
-
-    #[track_caller]
-    fn wait_for_exit(&mut self) -> Option<i32> {
-        wait_for("exit", || self.child.try_wait().unwrap()).code()
     }
 
     /// Waits until the star waits in the kernel, which a busy loop never does. Returns its memory

@@ -111,6 +111,13 @@ impl Node {
         assert_eq!(self.sent.pop_front(), Some(expected));
     }
 
+    /// Writing this turn's deltas takes `ms` milliseconds.
+    pub fn writes_for(&mut self, ms: u64) {
+        let time = Duration::from_millis(ms);
+        self.star.postpone_retransmissions(time);
+        self.now += time;
+    }
+
     /// The star sends nothing more, and waits only for input.
     #[track_caller]
     pub fn sleeps(&mut self) {

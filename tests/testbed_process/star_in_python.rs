@@ -27,3 +27,33 @@ fn python_star_survives_odd_requests() {
         stdout.assert_contains(r#""messages":[7]"#);
     }
 }
+
+/// Loads `star.py` with an empty stdin, then runs a leaf on a simulated clock. Prints the time in
+/// milliseconds, the number of values and the ack of each delta.
+const LOADED_LEAF: &str = r#"
+clock = lambda: ms / 1000
+send = lambda *_, values, ack, **__: print(ms, len(json.loads(values)), ack)
+init("n1", ["n0", "n1"])
+for ms in range(0, 4000, 25):
+    if ms < 150:
+        add_value(b'"%0126d"' % ms, "c1")
+    if ms == 500:
+        handle_delta("n0", 0, ["x" * 2**20], 0)
+    if ms == 600:
+        postpone_retransmissions(1.99)
+    end_turn(clock())
+"#;
+
+#[test]
+fn python_star_has_the_same_rules_for_heavy_load() {
+    if require("python3") {
+        let mut python = Command::new("python3");
+        python.args([
+            "-c",
+            &[include_str!("../../src/star.py"), LOADED_LEAF].concat(),
+        ]);
+        let overlong = " ".repeat(16 << 20) + &init("n1");
+        let stdout = run_with_input(python, overlong).with_status(0).stdout;
+        assert_eq!(stdout, "0 1 0\n25 2 0\n250 6 0\n500 6 1\n3900 6 1\n");
+    }
+}
