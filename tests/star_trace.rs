@@ -72,6 +72,15 @@ fn each_leaf_has_its_own_batch() {
 }
 
 #[test]
+fn a_busy_leaf_has_a_batch_too() {
+    // The first 32 of these values take 256 bytes.
+    let steps = (0..40).map(|ms| format!("{ms} broadcast n1 {}\n", 10_000_000 + ms));
+    let text = narrate(0, "busy", &format!("nodes 3\n{}", String::from_iter(steps)));
+    text.assert_contains_all(&["\n0.032 s n1 starts a batch", "\n0.222 s n1 flushes"]);
+    assert_eq!(text.matches("n1 starts").count(), 1);
+}
+
+#[test]
 fn faults_captions_and_reads_appear_in_time_order() {
     let story = "nodes 3\n0 say Look.\n0 cut n2\n0 broadcast n2 11\n500 read n2\n1000 heal\n";
     narrate(0, "cut", story).assert_contains(

@@ -24,7 +24,7 @@ use crate::world::network::DropReason;
 pub const ONE_INSTANT: Duration = Duration::from_millis(5);
 
 /// A reply that takes longer gets a sentence of its own.
-const PROMPT_REPLY: Duration = Duration::from_millis(50);
+pub const PROMPT_REPLY: Duration = Duration::from_millis(50);
 
 /// A message between two nodes, in the star's wire format.
 #[derive(Debug)]

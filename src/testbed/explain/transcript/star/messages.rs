@@ -2,7 +2,7 @@
 //! message gets a sentence when it is sent, and another when it arrives.
 //!
 //! Every message is a [delta](hubcast::link) with all the sender's unacknowledged values, plus an
-//! ack. The hub holds new values back in a batch, and later [flushes](hubcast::gossip::timetable)
+//! ack. A node may hold new values back in a batch, and later [flush](hubcast::gossip::timetable)
 //! them together.
 //!
 //! The program may have a bug, so a sentence says what the messages show, and not what the star
@@ -15,7 +15,7 @@ use hubcast::time::Instant;
 
 use super::events::{Delta, ONE_INSTANT};
 use super::stream::Stream;
-use super::{Flush, HUB, Narrator};
+use super::{Flush, Narrator};
 use crate::explain::transcript::text::describe_delta;
 use crate::explain::transcript::{Fate, Kind, LaneMark, Transfer, TransferEnd};
 use crate::support::terminal::Style;
@@ -24,7 +24,7 @@ use crate::world::network::DropReason;
 
 impl Narrator<'_> {
     /// Adds a sentence about the sending of the delta at `index`, and records the delta in the list
-    /// of messages (`begin_transfer`). If the delta carries the hub's batch, a sentence about the
+    /// of messages (`begin_transfer`). If the delta carries a batch, a sentence about the
     /// flush comes first.
     pub(super) fn describe_sending(&mut self, index: usize) {
         let delta = &self.deltas[index];
@@ -33,14 +33,14 @@ impl Narrator<'_> {
         // The sentence and `batch_start` need the stream as it was before `send` updates it.
         let stream = self.streams.entry((src, dest)).or_default();
         let (kind, mut words) = explain_sending(delta, stream);
-        let batch_start = stream.has_news_since.filter(|_| src == HUB);
+        let batch_start = stream.batch_start;
         stream.send(delta);
 
         // Only a delta with new values flushes the batch. An ack or a retransmission does not.
         if let Some(start) = batch_start
             && kind == Kind::Delta
         {
-            self.describe_flush(start);
+            self.describe_flush(src, start);
         }
         self.begin_transfer(index, kind);
 
@@ -53,25 +53,25 @@ impl Narrator<'_> {
         self.add(style, &[(src, LaneMark::Sent)], Some(index), words);
     }
 
-    /// Says that the hub flushes the batch that began at `batch_start`, unless it did not wait, or
-    /// its delta to another leaf has just shown that.
-    fn describe_flush(&mut self, batch_start: Instant) {
+    /// Says that `node` flushes the batch that began at `batch_start`, unless its delta to another
+    /// neighbour has just shown that.
+    fn describe_flush(&mut self, node: usize, batch_start: Instant) {
         let now = self.now.time;
-        let is_described = self
-            .last_flush
-            .is_some_and(|last| last.batch_start == batch_start && now - last.at < ONE_INSTANT);
-        self.last_flush = Some(Flush {
+        let flush = Flush {
             batch_start,
             at: now,
-        });
-        if is_described || now - batch_start < ONE_INSTANT || !self.has_begun() {
+        };
+        let last = self.last_flushes.insert(node, flush);
+        let is_described =
+            last.is_some_and(|last| last.batch_start == batch_start && now - last.at < ONE_INSTANT);
+        if is_described || !self.has_begun() {
             return;
         }
 
-        self.transcript.flushes.insert((HUB, now));
+        self.transcript.flushes.insert((node, now));
         let wait = duration(now - batch_start);
-        let words = format!("n{HUB} flushes the batch after {wait}");
-        self.add(Style::Plain, &[(HUB, LaneMark::Flush)], None, words);
+        let words = format!("n{node} flushes the batch after {wait}");
+        self.add(Style::Plain, &[(node, LaneMark::Flush)], None, words);
     }
 
     /// Adds a sentence about the arrival of the delta at `index`, with notes on what the delta
@@ -112,7 +112,7 @@ impl Narrator<'_> {
         self.add(style_of(delta), &marks, Some(index), words);
 
         if is_taken {
-            self.add_values(dest, &delta.values, Some(src));
+            self.add_values(dest, &delta.values, Some(src), self.now.time);
         }
     }
 

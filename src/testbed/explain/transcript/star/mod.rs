@@ -3,8 +3,8 @@
 //! This module knows none of the star's timers. Apart from the lines of its [`logs`], each sentence
 //! follows from the messages:
 //!
-//! - A **batch starts** for a leaf when the hub learns a value that it sends that leaf only later,
-//!   and is **flushed** by the next delta to that leaf with a new value.
+//! - A **batch starts** when a node learns a value that it sends a neighbour only later, and is
+//!   **flushed** by the next delta to that neighbour with a new value.
 //! - A delta with no new value is a **retransmission**.
 //! - A delta without values is an **ack** that found nothing to piggyback on.
 //!
@@ -32,7 +32,7 @@ use crate::story::{Action, Story, Subject};
 use crate::support::terminal::{self, Style};
 use crate::support::words::{list, plural};
 use crate::workloads::Mark;
-use events::{Delta, Event, ONE_INSTANT};
+use events::{Delta, Event, ONE_INSTANT, PROMPT_REPLY};
 use stream::Stream;
 
 /// The built-in story for every node but hubcast. The star's transcript of it fits one screen.
@@ -64,6 +64,7 @@ const SILENCE: Duration = Duration::from_secs(2);
 struct Narrator<'a> {
     story: &'a Story,
     run: &'a Recorded<'a>,
+    is_simulated: bool,
     deltas: &'a [Delta],
     /// The deltas whose sending has been described, by index.
     transfers: BTreeMap<usize, Transfer>,
@@ -81,11 +82,11 @@ struct Narrator<'a> {
     cut: BTreeSet<(usize, usize)>,
     /// The story's values whose `broadcast` was acknowledged.
     accepted: BTreeSet<i64>,
-    last_flush: Option<Flush>,
+    last_flushes: BTreeMap<usize, Flush>,
     transcript: Transcript,
 }
 
-/// The moment when the hub sent a batch to a leaf.
+/// The moment when a node sent a batch to a neighbour.
 #[derive(Clone, Copy)]
 struct Flush {
     batch_start: Instant,
@@ -122,7 +123,7 @@ fn narrate_until(
         return None;
     }
 
-    let mut narrator = Narrator::new(story, run, &deltas);
+    let mut narrator = Narrator::new(story, program, run, &deltas);
     for (at, event) in events::list_events(story, program, run, &deltas) {
         if abort.is_some_and(|abort| abort < at.time) && !matches!(event, Event::Logged(_)) {
             continue;
@@ -173,10 +174,16 @@ fn find_next_sending(
 }
 
 impl<'a> Narrator<'a> {
-    fn new(story: &'a Story, run: &'a Recorded<'a>, deltas: &'a [Delta]) -> Narrator<'a> {
+    fn new(
+        story: &'a Story,
+        program: &Program,
+        run: &'a Recorded<'a>,
+        deltas: &'a [Delta],
+    ) -> Narrator<'a> {
         Narrator {
             story,
             run,
+            is_simulated: program.kind == Kind::Star,
             deltas,
             transfers: BTreeMap::new(),
             warm_up_deltas: deltas.partition_point(|delta| delta.sent < run.began),
@@ -186,7 +193,7 @@ impl<'a> Narrator<'a> {
             streams: BTreeMap::new(),
             cut: BTreeSet::new(),
             accepted: BTreeSet::new(),
-            last_flush: None,
+            last_flushes: BTreeMap::new(),
             transcript: Transcript::default(),
         }
     }
@@ -212,8 +219,8 @@ impl<'a> Narrator<'a> {
     }
 
     /// Gives a node values, from the neighbour `src` or else from a client. The new ones are news
-    /// for its other neighbours, and at the hub they start a batch for each leaf that has none.
-    fn add_values(&mut self, node: usize, values: &[i64], src: Option<usize>) {
+    /// for its other neighbours, and start a batch if it keeps them after it has `handled` them.
+    fn add_values(&mut self, node: usize, values: &[i64], src: Option<usize>, handled: Instant) {
         let mut new = values.to_vec();
         new.retain(|value| self.values[node].insert(*value));
         for &value in &new {
@@ -223,23 +230,29 @@ impl<'a> Narrator<'a> {
             return;
         }
 
+        // A leaf's process that is merely slow to send has no batch.
+        let is_exact = node == HUB || self.is_simulated;
+        let min_wait = if is_exact { ONE_INSTANT } else { PROMPT_REPLY };
+
         // Only a later delta proves that the node has kept a value for a neighbour.
         let mut waiting = Vec::new();
         let is_peer = |peer: &usize| (node == HUB) != (*peer == HUB) && Some(*peer) != src;
         for peer in (0..self.story.nodes).filter(is_peer) {
             let stream = self.streams.entry((node, peer)).or_default();
-            if stream.has_news_since.is_none()
+            if !stream.has_news
                 && let Some(sent) = find_next_sending(self.deltas, self.now, (node, peer), &new)
             {
-                stream.has_news_since = Some(self.now.time);
-                waiting.extend((sent - self.now.time >= ONE_INSTANT).then_some(peer));
+                stream.has_news = true;
+                if sent >= handled + min_wait {
+                    stream.batch_start = Some(self.now.time);
+                    waiting.push(cluster::name(peer));
+                }
             }
         }
 
-        if node == HUB && !waiting.is_empty() {
-            let leaves = list(waiting.into_iter().map(cluster::name));
-            let words = format!("n{HUB} starts a batch for {leaves}");
-            self.add(Style::Plain, &[(HUB, LaneMark::Batch)], None, words);
+        if !waiting.is_empty() {
+            let words = format!("n{node} starts a batch for {}", list(waiting));
+            self.add(Style::Plain, &[(node, LaneMark::Batch)], None, words);
         }
     }
 

@@ -65,7 +65,8 @@ impl Narrator<'_> {
         }
         let is_rejected = exchange.operation.outcome == Completion::Failed;
         if !is_rejected {
-            self.add_values(node, value.as_slice(), None);
+            let handled = exchange.reply.map_or(self.now.time, |it| it.sent.time);
+            self.add_values(node, value.as_slice(), None, handled);
         }
     }
 }

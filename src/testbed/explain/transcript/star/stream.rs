@@ -21,8 +21,10 @@ pub struct Stream {
     pub received: u64,
     /// When it first received values since its last delta to the neighbour.
     pub owes_ack_since: Option<Instant>,
-    /// Since when it has had new values for the neighbour. At the hub, they are a batch.
-    pub has_news_since: Option<Instant>,
+    /// Whether it has new values for the neighbour.
+    pub has_news: bool,
+    /// Since when it has held them back, if it does.
+    pub batch_start: Option<Instant>,
 }
 
 impl Stream {
@@ -38,7 +40,8 @@ impl Stream {
     pub fn send(&mut self, delta: &Delta) {
         let (resent, new) = self.split_resent(delta);
         if !new.is_empty() {
-            self.has_news_since = None;
+            self.has_news = false;
+            self.batch_start = None;
             // An ack for an earlier value at the same offset does not cover a new one.
             self.acked = self.acked.min(delta.offset + resent.len() as u64);
         }
@@ -78,6 +81,6 @@ impl Stream {
     /// Whether the node has nothing left to send on this link.
     pub fn is_idle(&self) -> bool {
         let is_acked = self.values.range(self.acked..).next().is_none();
-        is_acked && self.owes_ack_since.is_none() && self.has_news_since.is_none()
+        is_acked && self.owes_ack_since.is_none() && !self.has_news
     }
 }
