@@ -1,8 +1,10 @@
-//! Benchmarks a real node over pipes, the parser and the encoder, worst-case lines, and memory use.
+//! Benchmarks both nodes over pipes, and the full node's journal, parser and encoder.
 //!
-//! Each result is the median of five rounds. Except for the parser and encoder benchmarks, it
+//! Each speed is the median of five rounds. Except for the parser and encoder benchmarks, it
 //! covers the whole node process. Requests are prepared in advance; one thread writes them and
 //! another only counts newlines, so that the node is the bottleneck.
+
+mod burst;
 
 use std::hint::black_box;
 use std::io::{Read, Write};
@@ -23,7 +25,7 @@ use hubcast::stdio;
 
 const ROUNDS: usize = 5;
 
-/// Requests per round, about half a second's worth.
+/// Requests per round.
 const REQUESTS: usize = 1_000_000;
 
 /// Reads per round.
@@ -271,20 +273,44 @@ fn worst_case_lines(size: usize) -> [(&'static str, Vec<u8>); 6] {
 /// [`Failure`] if a node cannot be started or does not reply.
 pub fn main() -> Result<String, Failure> {
     let program = &caller::own_program("hubcast")?;
+    let star = &caller::own_program("star")?;
+
+    let mut text = format!("{:<44}{:>16}{:>20}\n", "", "star", "full node");
+    let rows = measure_node(star)?.into_iter().zip(measure_node(program)?);
+    for ((name, of_star), (_, of_full_node)) in rows {
+        text += &format!("{name:<41}{of_star:>19}{of_full_node:>20}\n");
+    }
+    text += "(burst: what the leaf sends, and how long after it the values are everywhere)\n\n";
+
     let parts = [
-        measure_requests(program)?,
+        text,
+        measure_journal(program)?,
         measure_deltas(program)?,
         measure_reads(program)?,
         measure_codec(),
         measure_worst_case_lines(),
-        measure_memory(program)?,
-        measure_strings(program)?,
     ];
     Ok(parts.concat())
 }
 
+/// What was measured, and the result.
+type Figure = (String, String);
+
+/// Measures what both nodes can do.
+fn measure_node(program: &Path) -> Result<Vec<Figure>, Failure> {
+    let mut figures = measure_requests(program, None)?;
+    figures.extend(measure_memory(program)?);
+    figures.extend(measure_strings(program)?);
+    for rate in [1000, 10_000] {
+        let name = format!("burst through a leaf, {rate}/s for 5 s");
+        figures.push((name, burst::measure(program, rate)?));
+    }
+    Ok(figures)
+}
+
+/// A row with a result only for the full node.
 fn row(name: &str, result: String) -> String {
-    format!("{name:<56}{result:>20}\n")
+    format!("{name:<60}{result:>20}\n")
 }
 
 /// Measures how fast the parser gets through this line, in bytes per second.
@@ -309,30 +335,34 @@ fn format_millions_per_second(rate: f64) -> String {
     format!("{:.2} M/s", rate / 1e6)
 }
 
-/// Measures broadcasts and reads per second, without and with a journal. Returns four rows.
-fn measure_requests(program: &Path) -> Result<String, Failure> {
-    let journal_dir = caller::runs_dir().join("bench");
-    let with_journal = Some(journal_dir.as_path());
-    let mut text = String::new();
-
+/// Measures broadcasts and reads per second, with a journal in this directory if given.
+fn measure_requests(program: &Path, journal: Option<&Path>) -> Result<Vec<Figure>, Failure> {
     let init = create_init(&["n1"]);
     let requests = broadcasts(0..REQUESTS as i64);
-    for (storage, journal) in [("in memory", None), ("with a journal", with_journal)] {
-        let send = |node: &mut Node| node.exchange(&requests);
-        let rate = measure_rate(program, journal, &init, REQUESTS, &send)?;
-        let name = format!("broadcasts, {storage}");
-        text += &row(&name, format_millions_per_second(rate));
-    }
+    let send = |node: &mut Node| node.exchange(&requests);
+    let write_rate = measure_rate(program, journal, &init, REQUESTS, &send)?;
 
     let setup = [init, broadcasts(0..READ_VALUES)].concat();
-    for (suffix, journal) in [("", None), (", with a journal", with_journal)] {
-        let send = |node: &mut Node| node.exchange(&reads(READS));
-        let rate = measure_rate(program, journal, &setup, READS, &send)?;
-        let name = format!("reads of {READ_VALUES} values{suffix}");
-        text += &row(&name, format!("{:.0} k/s", rate / 1e3));
+    let send = |node: &mut Node| node.exchange(&reads(READS));
+    let read_rate = measure_rate(program, journal, &setup, READS, &send)? / 1e3;
+
+    Ok(vec![
+        ("broadcasts".into(), format_millions_per_second(write_rate)),
+        (
+            format!("reads of {READ_VALUES} values"),
+            format!("{read_rate:.0} k/s"),
+        ),
+    ])
+}
+
+fn measure_journal(program: &Path) -> Result<String, Failure> {
+    let dir = caller::runs_dir().join("bench");
+    let mut text = String::new();
+    for (name, result) in measure_requests(program, Some(&dir))? {
+        text += &row(&format!("{name}, with a journal"), result);
     }
 
-    cleanup::delete_journal(&journal_dir, "n1");
+    cleanup::delete_journal(&dir, "n1");
     Ok(text)
 }
 
@@ -476,21 +506,22 @@ fn measure_worst_case_lines() -> String {
 }
 
 /// Measures how much memory a node needs for a million values.
-fn measure_memory(program: &Path) -> Result<String, Failure> {
-    let mut text = String::new();
+fn measure_memory(program: &Path) -> Result<Vec<Figure>, Failure> {
+    let mut figures = Vec::new();
     for (name, stride) in [("dense", 1), ("sparse", 1000)] {
         let values = (0..1_000_000).map(|value| value * stride);
         let input = [create_init(&["n1"]), broadcasts(values)].concat();
         let mut node = Node::start(program, None)?;
         node.exchange(&input)?;
         let name = format!("peak memory, a million {name} values");
-        text += &row(&name, format_kib(node.peak_memory()));
+        figures.push((name, format_kib(node.peak_memory())));
+
         let reply = node.exchange(&reads(1))?.bytes as u64 / 1024;
         let excluding_reply = node.peak_memory().map(|kib| kib.saturating_sub(reply));
-        let name = format!("  after one read, excluding the {reply} KiB reply");
-        text += &row(&name, format_kib(excluding_reply));
+        let name = format!("  after one read, less its {reply} KiB");
+        figures.push((name, format_kib(excluding_reply)));
     }
-    Ok(text)
+    Ok(figures)
 }
 
 fn string_broadcasts(count: i64) -> Vec<u8> {
@@ -505,8 +536,8 @@ fn string_broadcasts(count: i64) -> Vec<u8> {
 }
 
 /// Measures the median time and the highest memory use of a node that stores strings, not integers.
-fn measure_strings(program: &Path) -> Result<String, Failure> {
-    let mut text = String::new();
+fn measure_strings(program: &Path) -> Result<Vec<Figure>, Failure> {
+    let mut figures = Vec::new();
     for count in [100_000, 1_000_000] {
         let requests = [create_init(&["n1"]), string_broadcasts(count)].concat();
 
@@ -519,12 +550,9 @@ fn measure_strings(program: &Path) -> Result<String, Failure> {
         }
 
         let result = format!("{:.0} ms, {}", median(times) * 1e3, format_kib(memory));
-        text += &row(
-            &format!("time and peak memory, {count} short strings"),
-            result,
-        );
+        figures.push((format!("time and memory, {count} short strings"), result));
     }
-    Ok(text)
+    Ok(figures)
 }
 
 fn format_kib(kib: Option<u64>) -> String {
