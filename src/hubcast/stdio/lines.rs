@@ -24,6 +24,8 @@ pub enum Line<'a> {
 #[derive(Debug, Default)]
 pub struct Lines {
     buffer: Vec<u8>,
+    /// Where reads land. It is kept, because clearing it anew would cost more than most reads.
+    chunk: Vec<u8>,
     /// How much of `buffer` has been returned as lines.
     taken: usize,
     /// How much of `buffer` has been searched for a newline, so that a long line arriving in pieces
@@ -46,19 +48,17 @@ impl Lines {
         self.searched -= self.taken;
         self.taken = 0;
 
-        // Read straight into the buffer, then give back the space that stayed empty.
-        let filled = self.buffer.len();
-        self.buffer.resize(filled + READ_SIZE, 0);
-        let result = source.read(&mut self.buffer[filled..]);
-        let read = *result.as_ref().unwrap_or(&0);
-        self.buffer.truncate(filled + read);
+        if self.chunk.is_empty() {
+            self.chunk = vec![0; READ_SIZE];
+        }
+        let count = source.read(&mut self.chunk)?;
+        self.buffer.extend_from_slice(&self.chunk[..count]);
 
-        let is_end = matches!(result, Ok(0));
-        let has_partial_line = self.is_dropping || filled > 0;
-        if is_end && has_partial_line {
+        let has_partial_line = self.is_dropping || !self.buffer.is_empty();
+        if count == 0 && has_partial_line {
             self.buffer.push(b'\n');
         }
-        result
+        Ok(count)
     }
 
     /// Takes the next complete line, if there is one.

@@ -13,7 +13,7 @@ use super::story_ending::Ending;
 use super::{check_for_signal, print, print_error, programs_on_path};
 use super::{comparison, is_interactive, maelstrom, note_installed, open_run_dir};
 use crate::explain::ExplainedRun;
-use crate::nodes::processes::{Processes, build_hint};
+use crate::nodes::processes::{Logging, Processes, build_hint};
 use crate::nodes::program::{Program, is_executable};
 use crate::nodes::{built_in, file_limit, signals};
 use crate::recording::cleanup::{self, NodeFiles};
@@ -502,7 +502,11 @@ fn write_abort_results(options: &Options, failure: &Failure, dir: &Path) -> io::
 pub fn start_nodes(options: &Options, program: &Path, dir: &Path) -> Result<Processes, Failure> {
     let ids = options.node_ids();
     let args = options.program_args();
-    Processes::start(&ids, program, args, dir, options.output.log_stderr)
+    let logging = Logging {
+        is_forwarded: options.output.log_stderr,
+        is_live: options.rules.story.is_some(),
+    };
+    Processes::start(&ids, program, args, dir, logging)
 }
 
 /// The report, with the path of the run's files.

@@ -10,12 +10,16 @@ use crate::support::words::plural;
 /// A node's three pipes, its log, and the times of the log's lines.
 pub const FILES_PER_NODE: usize = 5;
 
-/// A run's two recordings, and the two files that its stall detector reads at a time.
-const FILES_PER_RUN: usize = 4;
+/// A run's two recordings, the pipe that wakes its log thread, and the two files that its stall
+/// detector reads at a time.
+const FILES_PER_RUN: usize = 6;
 
 /// The standard streams, the lock on the run's directory, and the pipes that are open only while
-/// a node starts, with a few to spare.
-const OWN_FILES: usize = 12;
+/// a node starts.
+const OWN_FILES: usize = 10;
+
+/// More files than the other runs of one command ever need at once.
+const OTHER_RUNS: usize = 2048;
 
 /// The soft limits to ask for, in order. The first is enough for the largest cluster. macOS may
 /// reject anything above the second, its `OPEN_MAX`, even if the hard limit is "unlimited".
@@ -57,6 +61,11 @@ pub fn check_room_for(nodes: usize) -> Result<(), Failure> {
         count_files(1, nodes),
         soft_limit(),
     )))
+}
+
+/// How many files the testbed can keep open just to save time, during a run of this many nodes.
+pub fn count_spare(nodes: usize) -> usize {
+    soft_limit().saturating_sub(count_files(1, nodes) + OTHER_RUNS)
 }
 
 fn count_files(runs: usize, nodes: usize) -> usize {

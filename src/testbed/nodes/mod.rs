@@ -12,7 +12,7 @@
 //! | [`program`] | whether `--bin` names one of this project's nodes; [`compiler`] builds a source |
 //! | [`intake`] | how far a process has read its stdin |
 //! | [`file_limit`], [`memory_limit`] | what `ulimit -n` and `ulimit -v` mean for a run |
-//! | [`procfs`], [`rlimit`] | access to `/proc` and to resource limits |
+//! | [`poll`], [`procfs`], [`rlimit`] | access to pipes, `/proc` and resource limits |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
 mod backlog;
@@ -26,6 +26,7 @@ pub mod file_limit;
 pub mod intake;
 pub mod memory_limit;
 mod node_log;
+mod poll;
 pub mod processes;
 mod procfs;
 pub mod program;

@@ -1,6 +1,10 @@
 //! Reads Linux's `/proc`. Elsewhere, it finds nothing.
 
+use std::fs::File;
+use std::os::unix::fs::FileExt;
 use std::time::Duration;
+
+use super::signals::find_group;
 
 /// Lists a directory's numeric entries.
 pub(super) fn list_numeric_entries(dir: &str) -> Vec<u32> {
@@ -14,10 +18,8 @@ pub(super) fn list_numeric_entries(dir: &str) -> Vec<u32> {
 
 /// Lists each process and its group. Empty without `/proc`.
 pub fn list_processes() -> impl Iterator<Item = (u32, u32)> {
-    list_numeric_entries("/proc").into_iter().filter_map(|id| {
-        let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
-        Some((id, parse_group(&stat)?))
-    })
+    let processes = list_numeric_entries("/proc").into_iter();
+    processes.filter_map(|id| Some((id, find_group(id)?)))
 }
 
 /// The state of each of a process's threads, as the letter that `ps` shows.
@@ -36,13 +38,6 @@ fn parse_state(stat: &str) -> Option<char> {
     rest.trim_start().chars().next()
 }
 
-/// Extracts the process group from a `stat` file.
-fn parse_group(stat: &str) -> Option<u32> {
-    // The name in parentheses may contain anything. State, parent and group follow it.
-    let (_, rest) = stat.rsplit_once(')')?;
-    rest.split_whitespace().nth(2)?.parse().ok()
-}
-
 /// How long a thread has spent running, and waiting for a CPU to run on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct ThreadTimes {
@@ -52,7 +47,7 @@ pub(super) struct ThreadTimes {
 
 /// Parses a `schedstat` file, which starts with both times in nanoseconds.
 fn parse_times(schedstat: &str) -> Option<ThreadTimes> {
-    let mut numbers = schedstat.split_whitespace();
+    let mut numbers = schedstat.split(' ');
     let ran = Duration::from_nanos(numbers.next()?.parse().ok()?);
     let waited = Duration::from_nanos(numbers.next()?.parse().ok()?);
     Some(ThreadTimes { ran, waited })
@@ -60,7 +55,14 @@ fn parse_times(schedstat: &str) -> Option<ThreadTimes> {
 
 /// Reads a thread's `schedstat` file.
 pub(super) fn read_times(path: &str) -> Option<ThreadTimes> {
-    parse_times(&std::fs::read_to_string(path).ok()?)
+    reread_times(&File::open(path).ok()?)
+}
+
+/// Reads a `schedstat` file that is open already, in a single system call.
+pub(super) fn reread_times(schedstat: &File) -> Option<ThreadTimes> {
+    let mut bytes = [0; 64];
+    let count = schedstat.read_at(&mut bytes, 0).ok()?;
+    parse_times(str::from_utf8(&bytes[..count]).ok()?)
 }
 
 #[cfg(test)]
@@ -70,9 +72,8 @@ mod tests {
     #[test]
     fn parses_proc_files_with_any_process_name() {
         let stat = "4711 (a node) of (mine)) S 1 4700 4700 0 -1";
-        assert_eq!(parse_group(stat), Some(4700));
         assert_eq!(parse_state(stat), Some('S'));
-        assert_eq!(parse_group("nonsense"), None);
+        assert_eq!(parse_state("nonsense"), None);
         let [ran, waited] = [1_200_345, 88_000].map(Duration::from_nanos);
         let expected = ThreadTimes { ran, waited };
         assert_eq!(parse_times("1200345 88000 17\n"), Some(expected));

@@ -19,6 +19,7 @@ use std::time::Duration;
 unsafe extern "C" {
     fn signal(number: c_int, handler: usize) -> usize;
     fn kill(process: c_int, number: c_int) -> c_int;
+    safe fn getpgid(process: c_int) -> c_int;
     fn raise(number: c_int) -> c_int;
     fn write(file: c_int, bytes: *const c_void, length: usize) -> isize;
     fn ioctl(file: c_int, request: c_ulong, ...) -> c_int;
@@ -226,6 +227,11 @@ fn signal_group(id: u32, number: c_int) {
         // which would target other processes, and cannot be reused until the leader is reaped.
         unsafe { kill(-id, number) };
     }
+}
+
+/// The group of a process; `None` if there is no such process.
+pub fn find_group(process: u32) -> Option<u32> {
+    getpgid(process.try_into().ok()?).try_into().ok()
 }
 
 /// Sends SIGTERM to this process. After [`store_signals`], that lets a run stop its nodes first.

@@ -10,7 +10,7 @@ use hubcast::time::Instant;
 
 use super::broadcasts;
 use crate::nodes::Host;
-use crate::nodes::processes::Processes;
+use crate::nodes::processes::{Logging, Processes};
 use crate::nodes::queue::Queue;
 use crate::support::args::caller;
 use crate::support::failure::Failure;
@@ -75,7 +75,13 @@ fn start(program: &Path) -> Result<Processes, Failure> {
     let dir = caller::runs_dir().join("bench");
     fs::create_dir_all(dir.join("node-logs")).map_err(Failure::cannot("create the nodes' logs"))?;
     let args = vec!["--log".into(), "error".into()];
-    let mut nodes = Processes::start(&NODES.map(String::from), program, args, &dir, false)?;
+    let mut nodes = Processes::start(
+        &NODES.map(String::from),
+        program,
+        args,
+        &dir,
+        Logging::default(),
+    )?;
 
     for (node, name) in NODES.iter().enumerate() {
         let body = format!(r#""type":"init","msg_id":1,"node_id":"{name}","node_ids":{NODES:?}"#);

@@ -5,7 +5,7 @@
 #[allow(dead_code)] // The testbed does not call `main`.
 mod flood;
 mod process;
-mod protocol;
+pub(super) mod protocol;
 mod stepped;
 
 use std::path::{Path, PathBuf};

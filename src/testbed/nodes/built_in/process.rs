@@ -1,9 +1,5 @@
 //! Starts the *stepper*, the program that `stepper.rs` describes, and runs its turns.
-//!
-//! This module needs `unsafe` code, because std cannot wait for several pipes.
-#![allow(unsafe_code)]
 
-use std::ffi::c_int;
 use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
 use std::iter;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -14,15 +10,10 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::protocol::{
-    NEEDS_REAL_TIME, NEVER, Nfds, POLLIN, PROJECT, PollFd, VERSION, read_number,
-};
+use super::protocol::{NEEDS_REAL_TIME, NEVER, PROJECT, VERSION, read_number};
+use crate::nodes::poll::{self, POLLIN, PollFd};
 use crate::nodes::processes::error_hint;
 use crate::support::failure::Failure;
-
-unsafe extern "C" {
-    fn poll(entries: *mut PollFd, count: Nfds, timeout_ms: c_int) -> c_int;
-}
 
 /// How much real time a turn may take. An ordinary one takes less than a millisecond.
 pub const MAX_TURN: Duration = Duration::from_secs(10);
@@ -215,17 +206,13 @@ impl Stepper {
 
         // `poll` checks these in order, so it sees whatever was written before the turn's end.
         let [stdout, stderr] = self.pipes.each_ref().map(AsRawFd::as_raw_fd);
-        let mut entries = [self.channel.as_raw_fd(), stdout, stderr].map(|fd| PollFd {
-            fd,
-            events: POLLIN,
-            revents: 0,
-        });
+        let mut entries =
+            [self.channel.as_raw_fd(), stdout, stderr].map(|fd| poll::entry(Some(&fd), POLLIN));
 
         let mut elapsed = Duration::ZERO;
         while elapsed < MAX_TURN {
             let start = std::time::Instant::now();
-            // SAFETY: the pointer is to three entries, as the count says.
-            let ready = unsafe { poll(entries.as_mut_ptr(), 3, MAX_WAIT.as_millis() as c_int) };
+            let ready = poll::wait(&mut entries, MAX_WAIT);
 
             if ready == 1 && entries[0].revents != 0 {
                 return self.end_turn();

@@ -8,7 +8,7 @@ use super::process::{End, Process};
 use crate::nodes::cpu::{self, advise_flushing};
 use crate::nodes::diagnosis::ProcessState;
 use crate::nodes::stalls::describe_waits;
-use crate::nodes::{Host, Overdue, is_log_truncated, is_reply, locked, memory_limit};
+use crate::nodes::{Host, Overdue, is_log_truncated, is_reply, memory_limit};
 use crate::support::words::duration;
 use hubcast::json::Json;
 
@@ -16,11 +16,13 @@ impl Processes {
     /// Says whether a failed node has exited, is slow or does not reply, and quotes its stderr.
     /// `overdue` is set if the failure is a missing reply to `init` or `topology`.
     pub(super) fn examine_failed_node(&mut self, index: usize, overdue: Option<Overdue>) -> String {
+        self.log_thread.catch_up();
+
         // A clause such as "; it wrote 6 bytes with no trailing newline: ...", or nothing.
         let partial_line = self.partial_line(index);
         let node = &self.nodes[index];
-        let has_output = locked(&node.pipes.partial_line).is_some();
-        let is_running = node.pipes.is_stdout_open();
+        let has_output = node.output.since_newline.is_some();
+        let is_running = node.output.pipe.is_some();
         if !is_running {
             return self.end_and_describe(index, &partial_line, has_output);
         }
@@ -77,7 +79,7 @@ impl Processes {
     fn examine_silent_node(&mut self, index: usize, partial_line: &str) -> String {
         // Capture these lines before closing stdin, since any error after that is not the cause.
         let last_lines = self.nodes[index].last_log_lines() + &self.log_hint(index);
-        if self.nodes[index].ignores_input() {
+        if self.nodes[index].input.is_ignored() {
             let waits = describe_waits(&self.watch.stalls(), index);
             return format!(
                 "the process is still running but has not read its stdin: it is slow to start \
@@ -87,7 +89,7 @@ impl Processes {
 
         // Output that appears only at EOF means that the node buffers its input or output.
         self.close_stdin_of(index..index + 1);
-        let cause = if locked(&self.nodes[index].pipes.partial_line).is_some() {
+        let cause = if self.nodes[index].output.since_newline.is_some() {
             let advice = "read line by line, and flush each line";
             let advice = advise_flushing(advice, cpu::is_measurable());
             format!(" until its stdin was closed: {advice}")
@@ -109,7 +111,7 @@ impl Processes {
         let has_ended = state == ProcessState::Ended;
 
         let mut hints = self.log_hint(index);
-        if !locked(&self.nodes[index].pipes.diagnosis).has_crash_site() {
+        if !self.nodes[index].diagnosis().has_crash_site() {
             // The runtime may have detected a deadlock.
             hints += &self.describe_goroutines(index);
         }
@@ -123,13 +125,15 @@ impl Processes {
             hints += &format!("\n{limit}");
         }
 
-        let last_lines = locked(&self.nodes[index].pipes.diagnosis).describe_last_lines(state);
+        let last_lines = self.nodes[index].diagnosis().describe_last_lines(state);
         end + partial_line + &last_lines + &hints
     }
 
     /// Lists where a node's goroutines are stuck, on lines of their own.
     fn describe_goroutines(&self, index: usize) -> String {
-        let lines = locked(&self.nodes[index].pipes.diagnosis).stuck_goroutines(self.nodes.len());
+        let lines = self.nodes[index]
+            .diagnosis()
+            .stuck_goroutines(self.nodes.len());
         lines.iter().map(|line| format!("\n{line}")).collect()
     }
 
@@ -162,7 +166,7 @@ fn describe_slowness(node: &Process, overdue: Overdue, partial_line: &str) -> Op
     match overdue {
         Overdue::Late(time) => Some(format!(": it replied {} later", duration(time))),
         // Whatever it is computing, it has not even read the request.
-        Overdue::Busy if node.ignores_input() => None,
+        Overdue::Busy if node.input.is_ignored() => None,
         Overdue::Busy => Some(format!(
             ", or stuck in a loop: it was computing or waiting for a CPU{partial_line}"
         )),

@@ -1,14 +1,12 @@
 //! Nodes as real processes on the real clock.
 //!
-//! **Threads.** Each node has three pipes, with a thread for each. One thread moves lines from the
-//! node's stdout into the run's channel. One writes lines to its stdin. One copies its stderr to
-//! the log. All decisions are made in the engine, on one thread.
+//! **Threads.** The engine's own thread serves every stdin and stdout, in [one poll loop](router).
+//! A second one [copies all logs](log_thread), and a third [watches for stalls](super::stalls).
 //!
-//! **Limits.** Every buffer is bounded. Output queues in a channel of `MAX_EVENTS` lines (of up to
-//! 16 MiB each), and then in the pipes, so a testbed that cannot keep up slows the nodes down.
-//! Unread input queues in memory, and exceeding `MAX_UNREAD` ends the run. A log keeps at most
-//! `MAX_LOG` of stderr, which is read in chunks of up to `READ_SIZE` so that a flood cannot starve
-//! the run of CPU.
+//! **Limits.** Every buffer is bounded. Of a node's output, we hold one read and an unfinished line
+//! of up to 16 MiB. The rest queues in its pipe, so a testbed that cannot keep up slows the nodes
+//! down. Unread input queues in memory, and exceeding `MAX_UNREAD` ends the run. A log keeps at most
+//! `MAX_LOG` of stderr.
 //!
 //! **Shutdown.** The testbed always stops its nodes. Dropping [`Processes`] kills and reaps them,
 //! even after an error or a panic. [`signals`] catches signals, which end the run like an error.
@@ -19,15 +17,17 @@ mod exit_report;
 mod go_programs;
 mod hints;
 mod log;
+mod log_thread;
+mod pipes;
 mod process;
 mod readers;
+mod router;
 
+use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::atomic::Ordering;
-use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::thread;
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ use super::cpu::{self, CpuUsage};
 use super::diagnosis::Diagnosis;
 use super::intake::StoppedReader;
 use super::stalls::{Stall, Watch};
-use super::{Host, NodeLog, Overdue, file_limit, locked, log_path, signals};
+use super::{Host, NodeLog, Overdue, file_limit, log_path, signals};
 use crate::support::failure::{Failure, FailureKind, describe_path};
 use crate::support::words::plural;
 pub use hints::{build_hint, error_hint};
@@ -44,11 +44,13 @@ use hints::{is_plain_script, script_hint};
 use hubcast::json::Json;
 use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
-use log::StderrSink;
-use process::{End, EventKind, PartialLine, Process, StdoutEvent};
+use log::Log;
+use log_thread::LogThread;
+use pipes::{Event, Input, Output};
+use process::{End, Process};
 
-/// How many lines may be queued for the engine, across all nodes.
-const MAX_EVENTS: usize = 256;
+/// How many bytes of an unterminated line are shown; enough to recognise it.
+const MAX_SHOWN: usize = 200;
 
 /// How many bytes may be queued for one node. A healthy node reads immediately.
 const MAX_UNREAD: usize = 64 << 20;
@@ -79,11 +81,24 @@ const MIN_BACKLOG: Duration = Duration::from_millis(100);
 /// hubcast's option for its journal directory.
 pub const DATA_DIR: &str = "--data-dir";
 
+/// What to do with the nodes' stderr, besides logging it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Logging {
+    /// Whether it also goes to the testbed's stderr.
+    pub is_forwarded: bool,
+    /// Whether each line is timed and stored at once, as a story needs.
+    pub is_live: bool,
+}
+
 /// Running nodes. Each one leads its own process group.
 #[derive(Debug)]
 pub struct Processes {
     nodes: Vec<Process>,
-    events: Receiver<StdoutEvent>,
+    /// This is dropped after the nodes, so it gets their last lines.
+    log_thread: LogThread,
+    /// The nodes that have events for the engine, in the order of their turns.
+    turns: VecDeque<usize>,
+    polled_at: Instant,
     started: std::time::Instant,
     /// Measures how long the nodes and the testbed are starved of CPU.
     watch: Watch,
@@ -94,21 +109,17 @@ pub struct Processes {
     /// When the nodes' stdin pipes were last sampled.
     sampled_at: Instant,
     // The remaining fields are for restarting nodes.
-    sender: SyncSender<StdoutEvent>,
     program: PathBuf,
     args: Vec<String>,
     /// The run's directory, which is the nodes' working directory.
     dir: PathBuf,
-    names: Vec<String>,
     /// The nodes' log paths, as shown to the user.
     logs: Vec<PathBuf>,
-    log_stderr: bool,
 }
 
 impl Processes {
-    /// Starts one process per node. Each node's stderr is logged in the run's directory and, if
-    /// `log_stderr` is set, forwarded to the testbed's stderr. Also starts a [`Watch`], which
-    /// measures how long the nodes and the testbed are starved of CPU.
+    /// Starts one process per node. Each node's stderr is logged in the run's directory. Also
+    /// starts a [`Watch`], which measures how long the nodes and the testbed are starved of CPU.
     ///
     /// The run's directory `dir` is the nodes' working directory, so relative paths in `args` are
     /// made absolute. (Under Maelstrom, nodes run in /tmp.)
@@ -122,58 +133,44 @@ impl Processes {
         program: &Path,
         args: Vec<String>,
         dir: &Path,
-        log_stderr: bool,
+        logging: Logging,
     ) -> Result<Processes, Failure> {
         file_limit::check_room_for(nodes.len())?;
 
-        let (sender, events) = mpsc::sync_channel(MAX_EVENTS);
+        let logs = nodes.iter().map(|name| open_log(dir, name, logging));
+        let logs = logs.collect::<Result<_, _>>()?;
         let started = std::time::Instant::now();
+        let log_thread = LogThread::start(logs, started, logging.is_live);
         let mut processes = Processes {
             nodes: Vec::new(),
-            events,
+            log_thread: log_thread.map_err(Failure::no_thread)?,
+            turns: VecDeque::new(),
+            polled_at: Instant::ZERO,
             started,
-            watch: Watch::start(started),
+            watch: Watch::start(started, file_limit::count_spare(nodes.len())),
             caught_up_at: Instant::ZERO,
             backlogs: Vec::new(),
             sampled_at: Instant::ZERO,
-            sender,
             program: program.to_owned(),
             args: with_absolute_paths(args),
             dir: std::fs::canonicalize(dir).map_err(Failure::cannot("find the run's directory"))?,
-            names: nodes.to_vec(),
             logs: nodes.iter().map(|name| log_path(dir, name)).collect(),
-            log_stderr,
         };
 
         for index in 0..nodes.len() {
             // If this node fails to start, dropping `processes` kills the earlier nodes.
-            let node = processes.start_one(index, 0)?;
+            let node = processes.start_one(index)?;
             processes.nodes.push(node);
         }
         Ok(processes)
     }
 
-    /// Starts a node's process. `incarnation` tells its output from that of its predecessors.
-    fn start_one(&self, index: usize, incarnation: u64) -> Result<Process, Failure> {
-        let log = self.open_log(&self.names[index])?;
-        let command = self.build_command();
-        let process = Process::start(index, incarnation, command, log, self.sender.clone())
+    fn start_one(&self, index: usize) -> Result<Process, Failure> {
+        let process = Process::start(index, self.build_command(), &self.log_thread)
             .map_err(|error| self.explain_failed_start(&error))?;
 
         self.watch.watch_group(index, process.group.id());
         Ok(process)
-    }
-
-    fn open_log(&self, name: &str) -> Result<StderrSink, Failure> {
-        let file = NodeLog::open(&self.dir, name).map_err(|error| {
-            let path = log_path(&self.dir, name);
-            Failure::new(format!("{}: {error}", describe_path(&path)))
-        })?;
-        Ok(StderrSink {
-            file,
-            run_start: self.started,
-            display_name: self.log_stderr.then(|| name.to_owned()),
-        })
     }
 
     /// The command that runs a node. As in Maelstrom, sh runs a script that has no `#!` line.
@@ -219,21 +216,16 @@ impl Host for Processes {
     fn send(&mut self, index: usize, line: &[u8]) -> Result<(), Failure> {
         let now = self.now();
         let node = &mut self.nodes[index];
-        let mut line = line.to_vec();
-        line.push(b'\n');
-
-        let already_queued = node.pipes.unread.fetch_add(line.len(), Ordering::Relaxed);
-        if already_queued > MAX_UNREAD {
+        if node.input.queued.len() > MAX_UNREAD {
             let text =
                 format!("is not keeping up with its stdin: over {MAX_UNREAD} bytes are queued");
             return Err(Failure::of(index, text));
         }
 
-        // If the writer thread is gone, so is the node, which `wait` will report.
-        if let Some(input) = &node.input {
-            node.intake.add_line(now, line.len());
-            let _ = input.send(line);
-        }
+        node.intake.add_line(now, line.len() + 1);
+        node.input.queued.extend(line);
+        node.input.queued.push_back(b'\n');
+        node.input.write();
         Ok(())
     }
 
@@ -244,35 +236,27 @@ impl Host for Processes {
             }
             self.sample_inputs_if_due();
 
-            // Wait in short steps, because a signal does not end the wait.
+            // Wait in short steps, because a signal may go to another thread.
             let time = (until - self.now()).min(SIGNAL_INTERVAL);
-            let event = match self.next_event(time) {
-                Some(event) => event,
-                None if self.now() < until => continue,
+            match self.next_event(time) {
+                Some((node, event)) => return Ok(Some((node, self.take_line(node, event)?))),
+                None if self.now() < until => {}
                 None => return Ok(None),
-            };
-
-            // Lines from a killed process may still be in the channel.
-            let node = event.node;
-            if event.incarnation == self.nodes[node].incarnation {
-                let line = self.take_line(node, event.kind)?;
-                return Ok(Some((node, line)));
             }
         }
     }
 
     fn kill(&mut self, index: usize) -> Result<(), Failure> {
         let node = &mut self.nodes[index];
-        node.incarnation += 1;
-        node.input = None;
         node.group.end().map_err(Failure::cannot("kill a node"))?;
+        node.input = Input::default();
+        node.output = Output::default();
+        self.turns.retain(|other| *other != index);
         Ok(())
     }
 
     fn start(&mut self, index: usize) -> Result<(), Failure> {
-        let node = self.start_one(index, self.nodes[index].incarnation + 1)?;
-        locked(&node.pipes.diagnosis).inherit(&locked(&self.nodes[index].pipes.diagnosis));
-        self.nodes[index] = node;
+        self.nodes[index] = self.start_one(index)?;
         Ok(())
     }
 
@@ -317,10 +301,8 @@ impl Host for Processes {
     }
 
     fn diagnoses(&self) -> Vec<Diagnosis> {
-        self.nodes
-            .iter()
-            .map(|node| locked(&node.pipes.diagnosis).clone())
-            .collect()
+        self.log_thread.catch_up();
+        self.nodes.iter().map(Process::diagnosis).collect()
     }
 
     fn dump_goroutines(&mut self) {
@@ -328,23 +310,27 @@ impl Host for Processes {
     }
 
     fn partial_line(&self, index: usize) -> String {
-        match &*locked(&self.nodes[index].pipes.partial_line) {
-            Some(PartialLine { length: 0, .. }) => String::new(),
-            Some(PartialLine { length, text }) => {
-                let bytes = plural(*length, "byte");
+        let output = &self.nodes[index].output;
+        match output.since_newline {
+            Some(0) => String::new(),
+            Some(length) => {
+                let mut start = output.lines.partial_line().to_vec();
+                start.truncate(length.min(MAX_SHOWN));
+                let (bytes, text) = (plural(length, "byte"), String::from_utf8_lossy(&start));
                 format!("; it wrote {bytes} with no trailing newline: {text}")
             }
             // If the node has exited, its exit status is the better explanation.
-            None if self.nodes[index].pipes.is_stdout_open() => {
-                "; it wrote nothing to stdout".into()
-            }
+            None if output.pipe.is_some() => "; it wrote nothing to stdout".into(),
             None => String::new(),
         }
     }
 
     fn end_input(&mut self) -> Vec<(usize, Vec<u8>)> {
         // Discard earlier output.
-        while self.events.try_recv().is_ok() {}
+        self.serve_pipes(Duration::ZERO);
+        for node in self.turns.drain(..) {
+            self.nodes[node].output.events.clear();
+        }
         self.close_stdin_of(0..self.nodes.len())
     }
 
@@ -355,18 +341,18 @@ impl Host for Processes {
 
 impl Processes {
     /// Returns the line that a node has written. Any other event on its stdout fails the run.
-    fn take_line(&mut self, node: usize, event: EventKind) -> Result<Vec<u8>, Failure> {
+    fn take_line(&mut self, node: usize, event: Event) -> Result<Vec<u8>, Failure> {
         match event {
-            EventKind::Line(line) => {
+            Event::Line(line) => {
                 self.watch_for_init_ok(node, &line);
                 Ok(line)
             }
-            EventKind::TooLong => {
+            Event::TooLong => {
                 let text = format!("wrote a malformed line: more than {MAX_LINE} bytes");
                 Err(Failure::of(node, text).with_kind(FailureKind::MalformedLine))
             }
             // Only ending the process shows whether it had exited or was still running.
-            EventKind::Closed => match self.nodes[node].end() {
+            Event::Closed => match self.nodes[node].end() {
                 End::Exited(_) => Err(Failure::died(node)),
                 End::Killed => Err(Failure::of(node, "closed its stdout")),
             },
@@ -388,26 +374,6 @@ impl Processes {
         }
     }
 
-    /// Waits up to `time` for the next event, and keeps track of backlogs: the periods in which
-    /// the nodes wrote faster than the engine read.
-    fn next_event(&mut self, time: Duration) -> Option<StdoutEvent> {
-        let Ok(queued) = self.events.try_recv() else {
-            let event = self.events.recv_timeout(time).ok();
-            self.caught_up_at = self.now();
-            return event;
-        };
-
-        let start = self.caught_up_at;
-        let now = self.now();
-        if now - start >= MIN_BACKLOG {
-            match self.backlogs.last_mut() {
-                Some(ongoing) if ongoing.period.start == start => ongoing.extend_to(now),
-                _ => self.backlogs.push(Backlog::new(start..now)),
-            }
-        }
-        Some(queued)
-    }
-
     /// Makes the Go programs among these nodes dump their goroutines, and waits until they have.
     fn dump_goroutines_of(&mut self, nodes: Range<usize>) {
         let nodes = &self.nodes[nodes];
@@ -423,7 +389,7 @@ impl Processes {
         }
 
         wait_for(DUMP_TIMEOUT, || {
-            !dumping.iter().any(|node| node.pipes.is_stderr_open())
+            !dumping.iter().any(|node| node.is_stderr_open())
         });
     }
 
@@ -432,23 +398,31 @@ impl Processes {
     fn close_stdin_of(&mut self, nodes: Range<usize>) -> Vec<(usize, Vec<u8>)> {
         let mut lines = Vec::new();
         for node in &mut self.nodes[nodes.clone()] {
-            node.input = None;
+            node.input.is_ending = true;
+            node.input.write();
         }
 
-        wait_for(EXIT_TIMEOUT, || {
-            // Keep draining, or the nodes would block on full pipes.
-            while let Ok(event) = self.events.try_recv() {
-                if let EventKind::Line(line) = event.kind {
-                    lines.push((event.node, line));
-                    lines.truncate(MAX_LATE_LINES);
-                }
-            }
-            !self.nodes[nodes.clone()]
+        // Keep reading, or the nodes would block on full pipes.
+        let deadline = self.now() + EXIT_TIMEOUT;
+        while self.now() < deadline
+            && self.nodes[nodes.clone()]
                 .iter()
-                .any(|node| node.pipes.is_any_output_open())
-        });
+                .any(Process::is_any_output_open)
+        {
+            if let Some((node, Event::Line(line))) = self.next_event(EXIT_POLL_INTERVAL) {
+                lines.push((node, line));
+                lines.truncate(MAX_LATE_LINES);
+            }
+        }
         lines
     }
+}
+
+fn open_log(dir: &Path, name: &str, logging: Logging) -> Result<Log, Failure> {
+    let file = NodeLog::open(dir, name).map_err(|error| {
+        Failure::new(format!("{}: {error}", describe_path(&log_path(dir, name))))
+    })?;
+    Ok(Log::new(file, logging.is_forwarded.then_some(name)))
 }
 
 /// Polls a condition until it holds or `time` has passed.
@@ -489,17 +463,4 @@ fn absolute_if_path(text: &str, is_data_dir: bool) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn path_arguments_become_absolute() {
-        let typed = "./src Cargo.toml src 1.5 --data-dir new --data-dir=new --config=./src";
-        let expected = "$PWD/src $PWD/Cargo.toml src 1.5 --data-dir $PWD/new \
-                        --data-dir=$PWD/new --config=$PWD/src";
-        let here = std::env::current_dir().unwrap().display().to_string();
-        let expand =
-            |line: &str| Vec::from_iter(line.split(' ').map(|it| it.replace("$PWD", &here)));
-        assert_eq!(with_absolute_paths(expand(typed)), expand(expected));
-    }
-}
+mod tests;

@@ -28,7 +28,7 @@ impl Processes {
         for node in self.nodes.iter_mut().filter(|it| it.intake.has_unread()) {
             let is_held_up = is_behind || node.is_paused;
             let free = if is_held_up { Duration::ZERO } else { elapsed };
-            let position = node.input_position();
+            let position = node.input.position();
             node.intake.add_sample(now, position, free);
         }
     }

@@ -197,8 +197,8 @@ impl Watched {
 
 impl Watch {
     /// Starts watching a run that started at `began`. Reports no stalls if the thread cannot be
-    /// spawned.
-    pub fn start(began: Clock) -> Watch {
+    /// spawned. It keeps at most `spare_files` open.
+    pub fn start(began: Clock, spare_files: usize) -> Watch {
         let shared = Arc::new(Shared {
             nodes: Mutex::default(),
             stalls: Mutex::default(),
@@ -207,7 +207,7 @@ impl Watch {
             is_over: AtomicBool::default(),
         });
         let thread_shared = Arc::clone(&shared);
-        let sample = move || sampler::sample_until_over(&thread_shared, began);
+        let sample = move || sampler::sample_until_over(&thread_shared, began, spare_files);
         let thread = thread::Builder::new().spawn(sample);
         Watch {
             shared,
@@ -437,7 +437,7 @@ mod tests {
 
     #[test]
     fn only_the_cpu_time_within_a_period_makes_the_nodes_busy_in_it() {
-        let mut watch = Watch::start(Clock::now());
+        let mut watch = Watch::start(Clock::now(), 0);
         watch.shared.is_over.store(true, Ordering::Relaxed);
         watch.thread.take().unwrap().join().unwrap();
         let at = Instant::from_millis;

@@ -2,25 +2,32 @@
 //! [stalls](super).
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fs::File;
+use std::os::fd::AsRawFd;
 use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::{Duration, Instant as Clock};
 
 use super::{MARGIN, SAMPLE_INTERVAL, SAMPLES, SUSPENSION, Sample, Shared, Stall, is_stall};
 use crate::nodes::locked;
-use crate::nodes::procfs::{ThreadTimes, list_numeric_entries, list_processes, read_times};
+use crate::nodes::procfs::{
+    ThreadTimes, list_numeric_entries, list_processes, read_times, reread_times,
+};
 use hubcast::time::Instant;
 
 /// How often to look for new node threads and processes. Infrequent, as it scans all of `/proc`.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Collects stalls in `shared` until the run, which started at `began`, is over.
-pub(super) fn sample_until_over(shared: &Shared, began: Clock) {
+pub(super) fn sample_until_over(shared: &Shared, began: Clock, spare_files: usize) {
     let mut sampler = Sampler {
         shared,
         began,
         processors: super::count_processors(),
-        threads: Threads::default(),
+        threads: Threads {
+            spare_files,
+            ..Threads::default()
+        },
         groups: Vec::new(),
         searched_at: None,
         totals: VecDeque::new(),
@@ -171,6 +178,8 @@ struct Thread {
     node: Option<usize>,
     /// Its times when they were last read.
     times: ThreadTimes,
+    /// Its `schedstat` file, if we can afford to keep that open.
+    file: Option<File>,
 }
 
 /// The threads being monitored, in the testbed and the nodes.
@@ -178,6 +187,8 @@ struct Thread {
 struct Threads {
     /// By the path of their `schedstat` files.
     by_path: BTreeMap<String, Thread>,
+    /// Only descriptors below this stay open, so concurrent runs share the allowance.
+    spare_files: usize,
 }
 
 impl Threads {
@@ -200,20 +211,28 @@ impl Threads {
             for thread in threads {
                 // A known thread keeps its last reading, or the time since then would be lost.
                 let path = format!("/proc/{process}/task/{thread}/schedstat");
-                let last_reading = self.by_path.get(&path).map(|known| known.times);
-                if let Some(times) = last_reading.or_else(|| read_times(&path)) {
-                    found.insert(path, Thread { node, times });
+                let known = self.by_path.remove(&path);
+                if let Some(thread) = known.or_else(|| self.open(&path, node)) {
+                    found.insert(path, thread);
                 }
             }
         }
         self.by_path = found;
     }
 
+    fn open(&self, path: &str, node: Option<usize>) -> Option<Thread> {
+        let file = File::open(path).ok()?;
+        let times = reread_times(&file)?;
+        let file = Some(file).filter(|file| (file.as_raw_fd() as usize) < self.spare_files);
+        Some(Thread { node, times, file })
+    }
+
     /// Reads what the threads have done since the last call.
     fn measure(&mut self) -> Usage {
         let mut usage = Usage::default();
         for (path, thread) in &mut self.by_path {
-            let Some(times) = read_times(path) else {
+            let file = thread.file.as_ref();
+            let Some(times) = file.map_or_else(|| read_times(path), reread_times) else {
                 continue;
             };
             let ran = times.ran.saturating_sub(thread.times.ran);
@@ -247,14 +266,20 @@ mod tests {
         let mut command = std::process::Command::new("sh");
         command.args(["-c", "while :; do :; done & wait"]);
         let node = Group::start(&mut command).unwrap();
-        let (mut threads, mut used) = (Threads::default(), Duration::ZERO);
-        // Accumulating that much CPU time takes longer on a busy machine.
-        let is_busy = (0..60_000).any(|_| {
-            threads.search(&[node.id()]);
-            thread::sleep(Duration::from_millis(1));
-            used += threads.measure().nodes[&0].used;
-            used > Duration::from_millis(20)
-        });
-        assert!(is_busy, "expected over 20 ms of CPU time, got {used:?}");
+        for spare_files in [0, usize::MAX] {
+            let mut threads = Threads {
+                spare_files,
+                ..Threads::default()
+            };
+            let mut used = Duration::ZERO;
+            // Accumulating that much CPU time takes longer on a busy machine.
+            let is_busy = (0..60_000).any(|_| {
+                threads.search(&[node.id()]);
+                thread::sleep(Duration::from_millis(1));
+                used += threads.measure().nodes[&0].used;
+                used > Duration::from_millis(20)
+            });
+            assert!(is_busy, "expected over 20 ms of CPU time, got {used:?}");
+        }
     }
 }

@@ -1,0 +1,59 @@
+//! Waits for many pipes at once, with poll(2).
+//!
+//! This module needs `unsafe` code, because std cannot do that.
+#![allow(unsafe_code)]
+
+use std::ffi::{c_int, c_short};
+use std::fs::File;
+use std::io;
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::thread;
+use std::time::Duration;
+
+use super::built_in::protocol::Nfds;
+pub use super::built_in::protocol::{POLLIN, PollFd};
+
+unsafe extern "C" {
+    fn poll(entries: *mut PollFd, count: Nfds, timeout_ms: c_int) -> c_int;
+}
+
+/// The event "there is room to write".
+pub const POLLOUT: c_short = 4;
+
+/// The longest that the pipes go unwatched during a wait of under a millisecond.
+const MAX_NAP: Duration = Duration::from_micros(250);
+
+/// An entry that waits for `events` on `pipe`. Without a pipe, it is never ready.
+pub fn entry(pipe: Option<&impl AsRawFd>, events: c_short) -> PollFd {
+    PollFd {
+        fd: pipe.map_or(-1, AsRawFd::as_raw_fd),
+        events,
+        revents: 0,
+    }
+}
+
+/// Waits until an entry is ready, and returns how many are. It may return 0 before the `timeout`.
+pub fn wait(entries: &mut [PollFd], timeout: Duration) -> usize {
+    // poll(2) counts whole milliseconds, and rounding up would delay every message.
+    let timeout_ms = c_int::try_from(timeout.as_millis()).unwrap_or(c_int::MAX);
+    if timeout_ms == 0 {
+        thread::sleep(timeout.min(MAX_NAP));
+    }
+
+    // SAFETY: the pointer and the count are those of one slice, which outlives the call.
+    let ready = unsafe { poll(entries.as_mut_ptr(), entries.len() as Nfds, timeout_ms) };
+    usize::try_from(ready).unwrap_or(0)
+}
+
+/// Makes our end of a pipe return `WouldBlock` instead of waiting.
+///
+/// # Errors
+///
+/// If the OS rejects that.
+pub fn make_nonblocking(pipe: impl Into<OwnedFd>) -> io::Result<File> {
+    // std offers this only for sockets, but its ioctl(2) works on any descriptor.
+    let socket = UnixStream::from(pipe.into());
+    socket.set_nonblocking(true)?;
+    Ok(OwnedFd::from(socket).into())
+}

@@ -1,0 +1,102 @@
+//! The poll loop, with shell scripts as nodes. No test depends on the machine's speed.
+
+use std::fs;
+
+use super::*;
+use crate::test_text::Text;
+use crate::tests::in_scratch_dir;
+
+/// Runs `test` on one node for each script.
+fn with_nodes(scripts: &[&str], test: impl FnOnce(&mut Processes)) {
+    in_scratch_dir(|dir| {
+        fs::create_dir_all(dir.join("node-logs")).unwrap();
+        let names = Vec::from_iter((0..scripts.len()).map(|node| format!("n{node}")));
+        let args = vec!["-c".into(), r#"read -r script; eval "$script""#.into()];
+        let logging = Logging::default();
+        let mut nodes = Processes::start(&names, "/bin/sh".as_ref(), args, dir, logging).unwrap();
+        for (node, script) in scripts.iter().enumerate() {
+            nodes.send(node, script.as_bytes()).unwrap();
+        }
+        test(&mut nodes);
+    });
+}
+
+/// Skips the other nodes' lines.
+fn next_line(nodes: &mut Processes, node: usize) -> Result<Vec<u8>, Failure> {
+    let deadline = nodes.now() + Duration::from_secs(60);
+    while nodes.now() < deadline {
+        if let Some((_, line)) = nodes.wait(deadline)?.filter(|(src, _)| *src == node) {
+            return Ok(line);
+        }
+    }
+    panic!("n{node} should write a line");
+}
+
+#[test]
+fn nodes_that_flood_sleep_or_are_paused_hold_up_no_other() {
+    with_nodes(&["yes $(seq 99)", "sleep 600", "cat", "cat"], |nodes| {
+        nodes.pause(2).unwrap();
+        let long = vec![b'x'; 3 << 20];
+        (0..4).for_each(|node| nodes.send(node, &long).unwrap());
+        assert!(next_line(nodes, 3).unwrap() == long);
+
+        nodes.resume(2).unwrap();
+        assert!(next_line(nodes, 2).unwrap() == long);
+    });
+}
+
+#[test]
+fn queued_input_is_limited() {
+    with_nodes(&["sleep 600"], |nodes| {
+        let line = vec![b'x'; 10 << 20];
+        assert_eq!((0..9).position(|_| nodes.send(0, &line).is_err()), Some(7));
+    });
+}
+
+#[test]
+fn stdin_closes_only_after_the_queued_input() {
+    with_nodes(&["wc -c"], |nodes| {
+        nodes.send(0, &vec![b'x'; 1_999_999]).unwrap();
+        nodes.nodes[0].input.is_ending = true;
+        assert_eq!(next_line(nodes, 0).unwrap().trim_ascii(), b"2000000");
+    });
+}
+
+#[test]
+fn a_partial_line_is_known_until_it_ends() {
+    with_nodes(&[r"printf '{}\nStart'; cat"], |nodes| {
+        next_line(nodes, 0).unwrap();
+        nodes
+            .partial_line(0)
+            .assert_contains_all(&["5 bytes", "Start"]);
+
+        nodes.send(0, b"ing").unwrap();
+        assert_eq!(next_line(nodes, 0).unwrap(), b"Starting");
+        assert_eq!(nodes.partial_line(0), "");
+    });
+}
+
+#[test]
+fn neither_a_kill_nor_a_crash_loses_a_line_of_the_log() {
+    let chatter = "for i in $(seq 60); do echo $i >&2; sleep 0.01; done; seq 61 90 >&2; yes";
+    with_nodes(&[chatter], |nodes| {
+        next_line(nodes, 0).unwrap();
+        nodes.kill(0).unwrap();
+        nodes.start(0).unwrap();
+        nodes.send(0, b"seq 91 99 >&2").unwrap();
+        next_line(nodes, 0).expect_err("the killed process's output should be gone");
+
+        let expected = String::from_iter((1..=99).map(|line| format!("{line}\n")));
+        assert_eq!(fs::read_to_string(&nodes.logs[0]).unwrap(), expected);
+    });
+}
+
+#[test]
+fn path_arguments_become_absolute() {
+    let typed = "./src Cargo.toml src 1.5 --data-dir new --data-dir=new --config=./src";
+    let expected = "$PWD/src $PWD/Cargo.toml src 1.5 --data-dir $PWD/new \
+                        --data-dir=$PWD/new --config=$PWD/src";
+    let here = std::env::current_dir().unwrap().display().to_string();
+    let expand = |line: &str| Vec::from_iter(line.split(' ').map(|it| it.replace("$PWD", &here)));
+    assert_eq!(with_absolute_paths(expand(typed)), expand(expected));
+}
