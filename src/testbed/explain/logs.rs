@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use super::ExplainedRun;
 use crate::nodes::diagnosis::{Diagnosis, Excerpt, is_fatal};
 use crate::nodes::log_path;
+use crate::nodes::processes::BATCH_INTERVAL;
 use crate::recording::reader::{Party, Recorded};
 use crate::support::words::abridge;
 
@@ -91,9 +92,18 @@ fn quote_message_before_crash(
         .messages
         .iter()
         .filter(|it| it.dest == Party::Node(node));
-    let last = received
-        .filter(|it| it.arrived.is_some_and(|at| at.time <= logged))
-        .max_by_key(|it| it.arrived)?;
+    let received = received.filter(|it| it.arrived.is_some_and(|at| at.time <= logged));
+
+    // A batched log cannot tell which of its batch's messages came before the crash.
+    let times = received.clone().filter_map(|it| it.arrived);
+    let in_batch = times
+        .filter(|at| logged - at.time <= BATCH_INTERVAL)
+        .count();
+    if diagnosis.batched_since.is_some_and(|since| since < logged) && in_batch > 1 {
+        return None;
+    }
+
+    let last = received.max_by_key(|it| it.arrived)?;
     let body = abridge(last.body.load());
     Some(format!("{body} from {}", run.name(last.src)))
 }

@@ -12,7 +12,7 @@
 //! | [`program`] | whether `--bin` names one of this project's nodes; [`compiler`] builds a source |
 //! | [`intake`] | how far a process has read its stdin |
 //! | [`file_limit`], [`memory_limit`] | what `ulimit -n` and `ulimit -v` mean for a run |
-//! | [`poll`], [`procfs`], [`rlimit`] | access to pipes, `/proc` and resource limits |
+//! | [`poll`], [`pollfd`], [`procfs`], [`rlimit`] | access to pipes, `/proc` and resource limits |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
 mod backlog;
@@ -27,6 +27,7 @@ pub mod intake;
 pub mod memory_limit;
 mod node_log;
 mod poll;
+mod pollfd;
 pub mod processes;
 mod procfs;
 pub mod program;
@@ -51,7 +52,7 @@ use diagnosis::Diagnosis;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 use intake::StoppedReader;
-pub use node_log::{NodeLog, is_log_truncated, log_path, read_log, read_log_since};
+pub use node_log::{GAP_NOTE, NodeLog, is_log_truncated, log_path, read_log, read_log_since};
 use stalls::Stall;
 
 /// What a node was doing when its reply to `init` or `topology` was due.

@@ -8,21 +8,13 @@ use std::fs::File;
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
-use std::thread;
 use std::time::Duration;
 
-use super::built_in::protocol::Nfds;
-pub use super::built_in::protocol::{POLLIN, PollFd};
-
-unsafe extern "C" {
-    fn poll(entries: *mut PollFd, count: Nfds, timeout_ms: c_int) -> c_int;
-}
+use super::pollfd::Nfds;
+pub use super::pollfd::{POLLIN, PollFd};
 
 /// The event "there is room to write".
 pub const POLLOUT: c_short = 4;
-
-/// The longest that the pipes go unwatched during a wait of under a millisecond.
-const MAX_NAP: Duration = Duration::from_micros(250);
 
 /// An entry that waits for `events` on `pipe`. Without a pipe, it is never ready.
 pub fn entry(pipe: Option<&impl AsRawFd>, events: c_short) -> PollFd {
@@ -35,15 +27,40 @@ pub fn entry(pipe: Option<&impl AsRawFd>, events: c_short) -> PollFd {
 
 /// Waits until an entry is ready, and returns how many are. It may return 0 before the `timeout`.
 pub fn wait(entries: &mut [PollFd], timeout: Duration) -> usize {
-    // poll(2) counts whole milliseconds, and rounding up would delay every message.
-    let timeout_ms = c_int::try_from(timeout.as_millis()).unwrap_or(c_int::MAX);
-    if timeout_ms == 0 {
-        thread::sleep(timeout.min(MAX_NAP));
+    usize::try_from(call_poll(entries, timeout)).unwrap_or(0)
+}
+
+/// poll(2) counts whole milliseconds, and rounding up would delay every message. So the last one
+/// passes in naps.
+#[cfg(not(target_os = "linux"))]
+fn call_poll(entries: &mut [PollFd], timeout: Duration) -> c_int {
+    unsafe extern "C" {
+        fn poll(entries: *mut PollFd, count: Nfds, timeout_ms: c_int) -> c_int;
     }
 
+    let timeout_ms = c_int::try_from(timeout.as_millis()).unwrap_or(c_int::MAX);
+    if timeout_ms == 0 {
+        std::thread::sleep(timeout.min(Duration::from_micros(250)));
+    }
     // SAFETY: the pointer and the count are those of one slice, which outlives the call.
-    let ready = unsafe { poll(entries.as_mut_ptr(), entries.len() as Nfds, timeout_ms) };
-    usize::try_from(ready).unwrap_or(0)
+    unsafe { poll(entries.as_mut_ptr(), entries.len() as Nfds, timeout_ms) }
+}
+
+/// Linux has the same call with an exact timeout, which saves the naps.
+#[cfg(target_os = "linux")]
+fn call_poll(entries: &mut [PollFd], timeout: Duration) -> c_int {
+    use std::ffi::c_long;
+    unsafe extern "C" {
+        fn ppoll(entries: *mut PollFd, count: Nfds, time: &[c_long; 2], mask: usize) -> c_int;
+    }
+
+    let time = [
+        timeout.as_secs() as c_long,
+        timeout.subsec_nanos() as c_long,
+    ];
+    // SAFETY: the pointer and the count are those of one slice, `time` is laid out as C's
+    // `struct timespec`, and the signal mask may be null.
+    unsafe { ppoll(entries.as_mut_ptr(), entries.len() as Nfds, &time, 0) }
 }
 
 /// Makes our end of a pipe return `WouldBlock` instead of waiting.

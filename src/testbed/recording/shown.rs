@@ -68,12 +68,26 @@ impl ReadEncoder {
 /// Sorts a read's values, with the duplicates last: 2 1 0 1 becomes 0 1 2 1.
 fn sort_occurrences(mut values: Vec<i64>) -> Vec<Occurrence> {
     values.sort();
-    let mut read: Vec<Occurrence> = values
-        .chunk_by(|one, next| one == next)
-        .flat_map(|same| same.iter().enumerate())
-        .map(|(repeats, &value)| Occurrence { repeats, value })
-        .collect();
-    read.sort_unstable();
+
+    let (mut read, mut duplicates) = (Vec::with_capacity(values.len()), Vec::new());
+    let (mut previous, mut repeats) = (None, 0);
+    for value in values {
+        repeats = if previous == Some(value) {
+            repeats + 1
+        } else {
+            0
+        };
+        previous = Some(value);
+        let list = if repeats == 0 {
+            &mut read
+        } else {
+            &mut duplicates
+        };
+        list.push(Occurrence { repeats, value });
+    }
+
+    duplicates.sort_unstable();
+    read.append(&mut duplicates);
     read
 }
 

@@ -114,6 +114,11 @@ pub fn flatten(text: &str) -> String {
 /// in SVG. Control characters that separate words, such as a bare carriage return, become spaces.
 /// Valid JSON stays valid.
 pub fn strip_controls(text: &str) -> String {
+    let is_plain = |byte| matches!(byte, b' '..=b'~' | b'\n') && byte != b'\\';
+    if text.bytes().all(is_plain) {
+        return text.to_owned();
+    }
+
     let mut plain = String::with_capacity(text.len());
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {

@@ -5,7 +5,7 @@
 #[allow(dead_code)] // The testbed does not call `main`.
 mod flood;
 mod process;
-pub(super) mod protocol;
+mod protocol;
 mod stepped;
 
 use std::path::{Path, PathBuf};
@@ -28,10 +28,12 @@ pub fn start_floods(nodes: usize) -> SansIoHost {
 /// The source of a stepper, in one piece, that runs the star at this path.
 pub fn stepper_around(star: &Path) -> String {
     let inline = |name: &str, text: &str| format!("mod {name} {{\n{text}}}");
+    let pollfd = inline("pollfd", include_str!("../pollfd.rs"));
     let protocol = inline("protocol", include_str!("protocol.rs"));
     let virtual_time = inline("virtual_time", include_str!("virtual_time.rs"));
 
     include_str!("stepper.rs")
+        .replacen("mod pollfd;", &pollfd, 1)
         .replacen("mod protocol;", &protocol, 1)
         .replacen("mod virtual_time;", &virtual_time, 1)
         .replacen(r#""../../../star.rs""#, &format!("{star:?}"), 1)

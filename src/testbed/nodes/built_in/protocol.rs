@@ -11,7 +11,6 @@
 //!
 //! Numbers have eight bytes in little-endian order, and times are in microseconds.
 
-use std::ffi::{c_int, c_short};
 use std::io::{self, Read};
 
 /// Change this whenever the protocol changes.
@@ -36,20 +35,3 @@ pub fn read_number(mut channel: impl Read) -> io::Result<u64> {
     channel.read_exact(&mut bytes)?;
     Ok(u64::from_le_bytes(bytes))
 }
-
-/// C's `struct pollfd`. The testbed calls `poll`, and the stepper defines it.
-#[repr(C)]
-pub struct PollFd {
-    pub fd: c_int,
-    pub events: c_short,
-    pub revents: c_short,
-}
-
-/// The event "there is something to read".
-pub const POLLIN: c_short = 1;
-
-/// C's `nfds_t`.
-#[cfg(target_os = "linux")]
-pub type Nfds = std::ffi::c_ulong;
-#[cfg(not(target_os = "linux"))]
-pub type Nfds = std::ffi::c_uint;

@@ -6,9 +6,9 @@ use std::path::Path;
 use hubcast::time::Instant;
 
 use super::process::{MAX_TURN, Stepper, TurnEnd};
-use crate::nodes::NodeLog;
 use crate::nodes::diagnosis::{Diagnosis, ProcessState};
 use crate::nodes::sans_io::{FOR_REAL_TIME, Node};
+use crate::nodes::{GAP_NOTE, NodeLog};
 use crate::support::failure::Failure;
 use crate::support::words::{abridge, plural};
 
@@ -105,7 +105,10 @@ impl Node for SteppedStar {
         if matches!(self.state, TurnEnd::Stuck) {
             self.partial.clear();
             if let Some(excess) = stderr.len().checked_sub(MAX_STUCK_LOG) {
-                stderr.splice(..excess, format!("({excess} bytes left out)\n").bytes());
+                stderr.splice(
+                    ..excess,
+                    format!("{GAP_NOTE}{excess} bytes omitted here]\n").bytes(),
+                );
             }
         }
         if !stderr.is_empty() {

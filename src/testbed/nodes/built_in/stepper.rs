@@ -11,6 +11,8 @@ mod star;
 #[allow(unused_imports)]
 use star::*;
 
+#[path = "../pollfd.rs"]
+mod pollfd;
 mod protocol;
 mod virtual_time;
 

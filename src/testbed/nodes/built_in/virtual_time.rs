@@ -18,7 +18,8 @@ use std::thread::ThreadId;
 use std::time::{Duration, Instant};
 use std::{process, slice, thread};
 
-use super::protocol::{NEEDS_REAL_TIME, NEVER, Nfds, POLLIN, PollFd, VERSION, read_number};
+use super::pollfd::{Nfds, POLLIN, PollFd};
+use super::protocol::{NEEDS_REAL_TIME, NEVER, VERSION, read_number};
 
 unsafe extern "C" {
     fn dup2(from: c_int, to: c_int) -> c_int;

@@ -11,7 +11,7 @@ use hubcast::time::Instant;
 use super::TAIL_LINES;
 use super::echoes::is_indented;
 use super::excerpt::is_same_entry;
-use super::vocabulary::{is_error_word, shape_of, split_words};
+use super::vocabulary::{is_error_word, is_exception_name, shape_of, split_words};
 
 /// A pause that separates any two bursts. A busy machine causes shorter ones within a report.
 const LONG_PAUSE: Duration = Duration::from_millis(500);
@@ -71,6 +71,13 @@ impl Burst {
             start,
             heading,
         }
+    }
+
+    /// The last line, if it is a sentence of its own and not the end of a report.
+    pub fn find_last_words(&self) -> Option<&str> {
+        let last = self.lines[self.start..].last()?;
+        let is_in_report = is_indented(last) || split_words(last).any(is_exception_name);
+        (!is_in_report && split_words(last).count() > 1).then_some(last)
     }
 }
 

@@ -12,6 +12,7 @@
 use std::ops::Range;
 
 use super::vocabulary::{has_any_word, is_error_word, is_exception_name, is_fatal, split_words};
+use crate::nodes::GAP_NOTE;
 
 const OPENERS: [char; 3] = ['{', '[', '('];
 const CLOSERS: [char; 3] = ['}', ']', ')'];
@@ -49,14 +50,14 @@ pub fn is_indented(line: &str) -> bool {
     line.starts_with([' ', '\t'])
 }
 
-/// The lines that are neither part of a message's copy nor just confirm `init`. `text_of`
-/// returns a line's text.
+/// The lines that are neither part of a message's copy nor just confirm `init`, without our own
+/// notes. `text_of` returns a line's text.
 pub fn remove_echoes<T>(lines: &[T], text_of: impl Fn(&T) -> &str) -> Vec<&T> {
     lines
         .chunk_by(|line, next| is_continuation(text_of(line), text_of(next)))
         .filter(|entry| !is_echo(&entry.iter().map(&text_of).collect::<String>()))
         .flatten()
-        .filter(|line| !confirms_init(text_of(line)))
+        .filter(|line| !confirms_init(text_of(line)) && !text_of(line).starts_with(GAP_NOTE))
         .collect()
 }
 

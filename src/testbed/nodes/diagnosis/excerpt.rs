@@ -12,6 +12,7 @@ use std::path::Path;
 use super::echoes::{is_complaint, is_continuation, is_echo};
 use super::vocabulary::{has_any_word, shape_of};
 use super::{DUMP_HEADING, Diagnosis, join_lines};
+use crate::nodes::GAP_NOTE;
 use crate::support::terminal::strip_controls;
 use crate::support::words::abridge;
 
@@ -155,7 +156,7 @@ fn read_entries(log: impl BufRead) -> impl Iterator<Item = Vec<String>> {
         .map_while(Result::ok)
         .map(|line| strip_controls(String::from_utf8_lossy(&line).trim_end()))
         .take_while(|line| line != DUMP_HEADING)
-        .filter(|line| !line.is_empty())
+        .filter(|line| !line.is_empty() && !line.contains(GAP_NOTE))
         .peekable();
 
     std::iter::from_fn(move || {

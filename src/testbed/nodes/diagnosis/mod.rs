@@ -28,7 +28,7 @@ use hubcast::time::Instant;
 use crate::support::terminal::strip_controls;
 use crate::support::words::abridge;
 use burst::{Burst, Line};
-use echoes::{is_continuation, is_echo, remove_echoes};
+use echoes::{is_continuation, is_echo, is_indented, remove_echoes};
 use errors::Errors;
 pub use exception::{Exception, Severity};
 pub use excerpt::Excerpt;
@@ -54,8 +54,10 @@ const ESCAPE: u8 = 0x1b;
 /// The first line of the goroutine dump that the testbed asks for.
 const DUMP_HEADING: &str = "SIGQUIT: quit";
 
-/// How the lines start that Node.js prints after any fatal error, and Rust after a panic.
-const FOOTERS: [&str; 3] = [
+/// How the lines start that Node.js prints after any fatal error, Rust after a panic, and `go run`
+/// after a failure.
+const FOOTERS: [&str; 4] = [
+    "exit status ",
     "Node.js v",
     "(Use `node --trace-uncaught",
     "note: run with `RUST_BACKTRACE",
@@ -79,6 +81,8 @@ pub struct Diagnosis {
     tail_size: usize,
     /// When the last chunk was written, if that is known.
     now: Option<Instant>,
+    /// From when on lines may have been read, and timed, up to one batch late.
+    pub batched_since: Option<Instant>,
     /// The start of a line that has no newline yet.
     partial: Vec<u8>,
     errors: Errors,
@@ -257,11 +261,21 @@ impl Diagnosis {
             return survived + &quote_lines(lines, error_line.unwrap_or(lines.len()));
         }
 
-        let clause = match (self.traces.last(), fatal_line) {
+        let mut clause = match (self.traces.last(), fatal_line) {
             (Some(exception), _) => format!("; {exception}"),
             (None, Some(index)) => format!("; {}", self.describe_crash(&lines[index..])),
             (None, None) => describe_burst(&burst),
         };
+        // The node may have outlived that error, and given its reason for exiting afterwards.
+        let is_certain =
+            self.has_crash_site() || self.traces.last().is_some_and(|it| it.is_uncaught);
+        if let Some(last) = burst.find_last_words().map(abridge)
+            && !is_certain
+            && !clause.is_empty()
+            && !clause.contains(&last)
+        {
+            clause += &format!("; it last logged: {last}");
+        }
         if lines.len() == 1 {
             // A quotation would only repeat the clause.
             return clause + &survived;
@@ -332,16 +346,19 @@ fn join_lines(lines: &[String]) -> String {
     lines.join(" ")
 }
 
-/// A clause that quotes the heading of the last burst, or else its only entry. Empty if it has
-/// several, since any of them may be the error.
+/// A clause that quotes the heading of the last burst if a trace follows that, or else the last
+/// entry. Empty if there are several and none reads like an error, since any of them may be it.
 fn describe_burst(burst: &Burst) -> String {
     let lines = &burst.lines;
     let is_one_entry = |line: &String, next: &String| is_continuation(line, next);
     let last_entry = lines.chunk_by(is_one_entry).next_back().unwrap_or_default();
     let last_start = lines.len() - last_entry.len();
 
+    let has_trace = |index: usize| lines[index..].iter().any(|line| is_indented(line));
     match burst.heading {
-        Some(index) if index < last_start => format!("; it logged: {}", abridge(&lines[index])),
+        Some(index) if index < last_start && has_trace(index) => {
+            format!("; it logged: {}", abridge(&lines[index]))
+        }
         None if burst.start < last_start => String::new(),
         _ => format!("; it last logged: {}", abridge(join_lines(last_entry))),
     }

@@ -241,6 +241,32 @@ fn an_exit_is_not_blamed_on_an_error_that_the_node_outlived() {
     }
 }
 
+#[test]
+fn an_error_just_before_an_exit_does_not_hide_the_last_line() {
+    let clause = |earlier: &str| {
+        let text = describe_exit(&[(0, earlier), (1, "no handler for add\nexit status 1\n")]);
+        text.lines().next().unwrap().to_owned()
+    };
+    clause("loading failed\n").assert_lacks("loading");
+
+    for earlier in [
+        "loading failed\n",
+        &format!("loading failed\n{}", "starting\n".repeat(20)),
+        "loading failed:\n  no such file\n",
+        "Error: no cache\n",
+        "Traceback (most recent call last):\n  File \"a.py\", line 5, in f\nKeyError: 1\n",
+    ] {
+        clause(earlier).assert_ends_with("no handler for add");
+    }
+}
+
+#[test]
+fn our_note_in_a_truncated_log_is_not_the_nodes() {
+    let note = "[log truncated: 9 bytes omitted here]\n";
+    assert_eq!(count_evidence(note), 0);
+    assert_eq!(Excerpt::of(note.as_bytes()).quote(), [""; 0]);
+}
+
 /// Each sample starts with a line that has the expected severity and summary.
 #[test]
 fn a_stack_trace_is_reduced_to_its_error_and_the_users_line() {

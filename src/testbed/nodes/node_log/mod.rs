@@ -28,6 +28,9 @@ pub fn log_path(dir: &Path, node: &str) -> PathBuf {
     dir.join("node-logs").join(format!("{node}.log"))
 }
 
+/// How the notes start that stand for the part of a log that we left out.
+pub const GAP_NOTE: &str = "[log truncated: ";
+
 /// The timestamp for all lines from one offset up to the next entry.
 #[derive(Clone, Copy, Debug)]
 struct Entry {
@@ -186,7 +189,7 @@ impl NodeLog {
         };
 
         let omitted = truncation.gap.omitted;
-        let marker = format!("[log truncated: {omitted} bytes omitted here]\n");
+        let marker = format!("{GAP_NOTE}{omitted} bytes omitted here]\n");
         self.truncate_text(&truncation, &marker)?;
         self.truncate_index(&truncation, &marker)
     }

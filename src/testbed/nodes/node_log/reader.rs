@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
-use super::{log_path, read_entries};
+use super::{GAP_NOTE, log_path, read_entries};
 use crate::support::terminal::strip_controls;
 use crate::support::words::plural;
 use hubcast::time::Instant;
@@ -72,7 +72,7 @@ impl Ends {
             && let Some(&(at, _)) = self.tail.front()
         {
             let lines = plural(self.skipped, "line");
-            let note = format!("[{lines} not shown here; see node-logs/]");
+            let note = format!("{GAP_NOTE}{lines} not shown here; see node-logs/]");
             self.head.push((at, note));
         }
         self.head.into_iter().chain(self.tail)

@@ -99,7 +99,7 @@ fn excerpts_keep_the_first_and_last_lines_after_a_given_time() {
         write_pieces(dir, MAX_LOG, &numbered_lines(100));
         let excerpt = read_excerpt(&log_path(dir, "n0"), Instant::from_micros(10), 200);
         let lines: Vec<String> = excerpt.into_iter().map(|(_, line)| line).collect();
-        let gap = "[86 lines not shown here; see node-logs/]";
+        let gap = "[log truncated: 86 lines not shown here; see node-logs/]";
         assert_eq!(lines, ["10", "11", gap, "98", "99"]);
         assert!(!is_log_truncated(&log_path(dir, "n0")));
     });

@@ -118,6 +118,12 @@ impl Log {
         self.flush();
         let reads = mem::take(&mut self.reads);
         self.is_batched = reads >= MANY_READS && now >= self.chatty_until;
+        if self.is_batched {
+            locked(&self.stderr)
+                .diagnosis
+                .batched_since
+                .get_or_insert(now);
+        }
     }
 }
 

@@ -21,7 +21,7 @@ const READ_SIZE: usize = 64 << 10;
 const MAX_READS: usize = 17;
 
 /// How often a batched log is read.
-const BATCH_INTERVAL: Duration = Duration::from_millis(20);
+pub const BATCH_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How often the logs are [reviewed](Log::review).
 const REVIEW_INTERVAL: Duration = Duration::from_millis(500);

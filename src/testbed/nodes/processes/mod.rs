@@ -45,6 +45,7 @@ use hubcast::json::Json;
 use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
 use log::Log;
+pub use log_thread::BATCH_INTERVAL;
 use log_thread::LogThread;
 use pipes::{Event, Input, Output};
 use process::{End, Process};
@@ -99,6 +100,8 @@ pub struct Processes {
     /// The nodes that have events for the engine, in the order of their turns.
     turns: VecDeque<usize>,
     polled_at: Instant,
+    /// When a poll that did not wait last found no line.
+    found_idle_at: Instant,
     started: std::time::Instant,
     /// Measures how long the nodes and the testbed are starved of CPU.
     watch: Watch,
@@ -146,6 +149,7 @@ impl Processes {
             log_thread: log_thread.map_err(Failure::no_thread)?,
             turns: VecDeque::new(),
             polled_at: Instant::ZERO,
+            found_idle_at: Instant::ZERO,
             started,
             watch: Watch::start(started, file_limit::count_spare(nodes.len())),
             caught_up_at: Instant::ZERO,

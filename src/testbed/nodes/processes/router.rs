@@ -14,12 +14,25 @@ use crate::nodes::poll::{self, POLLIN, POLLOUT};
 /// How often the other pipes are served while some node has lines left.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
+/// How often to check for a backlog, which takes a poll that does not wait.
+const CHECK_INTERVAL: Duration = Duration::from_millis(20);
+
 impl Processes {
     /// Waits up to `time` for the next event, and returns it with its node. May give up early.
     pub(super) fn next_event(&mut self, time: Duration) -> Option<(usize, Event)> {
-        if self.turns.is_empty() || self.now() - self.polled_at >= POLL_INTERVAL {
+        let now = self.now();
+        let needs_look = if self.turns.is_empty() {
+            now - self.found_idle_at >= CHECK_INTERVAL
+        } else {
+            now - self.polled_at >= POLL_INTERVAL
+        };
+        if needs_look {
             self.serve_pipes(Duration::ZERO);
+            if self.turns.is_empty() {
+                self.found_idle_at = now;
+            }
         }
+
         if self.turns.is_empty() {
             self.serve_pipes(time);
             self.caught_up_at = self.polled_at;
@@ -38,7 +51,8 @@ impl Processes {
 
     /// Waits up to `time` until a pipe is ready, and then serves all that are.
     pub(super) fn serve_pipes(&mut self, time: Duration) {
-        let (mut entries, mut owners) = (Vec::new(), Vec::new());
+        let mut entries = Vec::with_capacity(self.nodes.len());
+        let mut owners = Vec::with_capacity(self.nodes.len());
         for (index, node) in self.nodes.iter().enumerate() {
             if !node.input.queued.is_empty() {
                 entries.push(poll::entry(node.input.pipe.as_ref(), POLLOUT));

@@ -6,7 +6,7 @@ use hubcast::time::Instant;
 
 use super::LaneMark;
 use crate::explain::causes::diagram::Sentence;
-use crate::nodes::read_log;
+use crate::nodes::{GAP_NOTE, read_log};
 use crate::recording::reader::{Party, Recorded};
 use crate::support::words::shorten_to;
 use crate::workloads::Mark;
@@ -32,7 +32,9 @@ pub fn list_log_rows(run: &Recorded<'_>) -> Vec<(Mark, Sentence)> {
             .filter(|(at, line)| *at >= begin && !line.trim().is_empty());
 
         for (count, (at, line)) in lines.take(MAX_ROWS + 1).enumerate() {
-            let words = if count < MAX_ROWS {
+            let words = if line.starts_with(GAP_NOTE) {
+                format!("some of {name}'s log is left out here")
+            } else if count < MAX_ROWS {
                 format!("{name}'s log: {}", shorten_to(&line, MAX_SHOWN))
             } else {
                 format!("the rest is in node-logs/{name}.log")
