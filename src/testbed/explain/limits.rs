@@ -8,11 +8,14 @@ use std::time::Duration;
 use super::ExplainedRun;
 use super::causes::{Journey, Values};
 use crate::run::result::{Check, Metric, Outcome, Source, deciding};
-use crate::support::words::{duration, plural};
+use crate::support::words::{duration, list, plural};
 use crate::workloads::StableItem;
 
 /// A shorter time is just what a node takes to handle a message.
 const MIN_DELAY: Duration = Duration::from_millis(20);
+
+/// A shorter delay in the testbed is lost in the rounding.
+const MIN_OWN_DELAY: Duration = Duration::from_millis(1);
 
 /// The nodes use the suggested topology if they send values over this share of its links, and over
 /// no others.
@@ -33,7 +36,7 @@ impl ExplainedRun {
     /// misses some challenge.
     fn find_missed_latencies(&self) -> Vec<Check> {
         // An overloaded testbed's times say nothing about the nodes.
-        if self.describe_overload().is_some() {
+        if self.is_testbed_overloaded() {
             return Vec::new();
         }
 
@@ -77,21 +80,35 @@ impl ExplainedRun {
         let breakdown = self.breakdown.as_ref().filter(|_| has_too_many);
         let mut paragraphs = Vec::from_iter(breakdown.map(ToString::to_string));
 
-        let latencies = self.find_missed_latencies();
-        for &check in &latencies {
+        let mut are_nodes_slow = false;
+        for check in self.find_missed_latencies() {
             let journey = values.find_typical_journey(&self.list_late_values(check));
-            paragraphs.push(self.explain_latency(values, journey, check));
+            let paragraph = match journey.filter(|it| is_missed_by_testbed(it, check)) {
+                Some(journey) => format!(
+                    "{}. The testbed's own delay is enough to explain the miss",
+                    self.describe_journey(&journey, check)
+                ),
+                None => {
+                    are_nodes_slow = true;
+                    self.explain_latency(values, journey, check)
+                }
+            };
+            paragraphs.push(paragraph);
             self.late_value = journey.map(|journey| journey.value.value);
         }
         paragraphs.dedup();
 
         // The topology is no reason for too many messages, unless it offers several routes.
-        let may_matter = !latencies.is_empty() || breakdown.is_some_and(|it| it.has_detours());
-        if let Some(last) = paragraphs.last_mut()
-            && may_matter
+        let advised = if are_nodes_slow {
+            paragraphs.last_mut()
+        } else {
+            let has_detours = breakdown.is_some_and(|it| it.has_detours());
+            paragraphs.first_mut().filter(|_| has_detours)
+        };
+        if let Some(paragraph) = advised
             && self.uses_suggested_topology(values)
         {
-            *last += &format!(
+            *paragraph += &format!(
                 ". The nodes use the suggested topology, {}; they may ignore it, or get another with \
                  --topology",
                 self.options.nodes.topology.name()
@@ -119,23 +136,32 @@ impl ExplainedRun {
         let Some(journey) = journey else {
             return "the testbed cannot follow the late values through the nodes' messages".into();
         };
+        self.describe_journey(&journey, check)
+    }
+
+    fn describe_journey(&self, journey: &Journey, check: Check) -> String {
         let role = match (check.metric, self.list_late_values(check).len()) {
             (Metric::Median, _) => "typical".into(),
             (_, 1) => "the slowest".into(),
             (_, count) => format!("typical of the {count} slowest"),
         };
-        let (value, route) = (journey.value.value, self.describe_route(&journey));
+        let (value, route) = (journey.value.value, self.describe_route(journey));
         format!("value {value} is {role}: {route}")
     }
 
     /// Gives a value's time to its last node, and its stable latency, which depends on the reads.
     fn describe_route(&self, journey: &Journey) -> String {
-        let mut text = format!(
-            "it reached its last node in {}, with {} on the wire and {} held in nodes",
-            plural(journey.hops, "hop"),
-            duration(journey.on_wire),
-            duration(journey.held)
-        );
+        let mut terms = vec![format!("{} on the wire", duration(journey.on_wire))];
+        if journey.in_testbed >= MIN_OWN_DELAY {
+            terms.push(format!(
+                "{} waiting for the testbed",
+                duration(journey.in_testbed)
+            ));
+        }
+        terms.push(format!("{} held in nodes", duration(journey.held)));
+
+        let hops = plural(journey.hops, "hop");
+        let mut text = format!("it reached its last node in {hops}, with {}", list(terms));
         if let Some(node) = journey.main_holder.filter(|_| journey.held >= MIN_DELAY) {
             text += &format!(", mostly in {}", self.options.node_ids()[node]);
         }
@@ -161,4 +187,10 @@ impl ExplainedRun {
         let share = used.len() as f64 / suggested.len() as f64;
         self.options.nodes.bin.is_some() && used.is_subset(&suggested) && share >= MIN_LINKS_USED
     }
+}
+
+/// Whether the testbed delayed a value by as much as that is over the limit.
+fn is_missed_by_testbed(journey: &Journey, check: Check) -> bool {
+    let miss_ms = journey.value.latency_ms() as f64 - check.limit;
+    journey.in_testbed >= MIN_OWN_DELAY && journey.in_testbed.as_millis() as f64 >= miss_ms
 }

@@ -14,7 +14,7 @@
 //!
 //! ```text
 //! {"t":105210,"event":"send","id":81,"message":{"src":"n3","dest":"n0","body":{...}}}
-//! {"t":205230,"event":"recv","id":81}
+//! {"t":205230,"event":"recv","id":81,"wire":100000}
 //! {"t":205230,"event":"stale","id":83}
 //! {"t":205230,"event":"dequeue","id":84}
 //! {"t":205230,"event":"drop","id":82,"why":"partition"}
@@ -57,8 +57,9 @@ pub enum RunEvent<'a, Payload> {
     /// A message was sent. Client messages arrive instantly, so this is their only event. In long
     /// replies, such as broadcast's `read_ok`, the values are replaced by their count.
     Send { id: u64, message: Payload },
-    /// A message was delivered. This happens twice if the network duplicated it.
-    Receive { id: u64 },
+    /// A message was delivered. This happens twice if the network duplicated it. `wire` is the
+    /// delay that the network gave it, if it took longer than that.
+    Receive { id: u64, wire: Option<Duration> },
     /// `seq-kv` served this reply from an old state, in which the key had a different value.
     Stale { id: u64 },
     /// A client's request was given to its node, after waiting behind another message.
@@ -238,9 +239,13 @@ impl RunEvent<'_, &[u8]> {
                 object.int("id", *id as i64);
                 object.field("message").extend_from_slice(message);
             }
-            RunEvent::Receive { id } | RunEvent::Stale { id } | RunEvent::Dequeue { id } => {
-                object.int("id", *id as i64)
+            RunEvent::Receive { id, wire } => {
+                object.int("id", *id as i64);
+                if let Some(wire) = wire {
+                    object.int("wire", wire.as_micros() as i64);
+                }
             }
+            RunEvent::Stale { id } | RunEvent::Dequeue { id } => object.int("id", *id as i64),
             RunEvent::Drop { id, why } => {
                 object.int("id", *id as i64);
                 object.word("why", why.name());
@@ -313,7 +318,10 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
                 id: count("id")?,
                 message: line.get("message")?,
             },
-            "recv" => RunEvent::Receive { id: count("id")? },
+            "recv" => RunEvent::Receive {
+                id: count("id")?,
+                wire: count("wire").map(Duration::from_micros),
+            },
             "stale" => RunEvent::Stale { id: count("id")? },
             "dequeue" => RunEvent::Dequeue { id: count("id")? },
             "drop" => RunEvent::Drop {

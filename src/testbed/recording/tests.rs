@@ -44,7 +44,11 @@ fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<RunEvent<'st
     let stop = |trigger| RunEvent::StopReading { node: 1, trigger };
     vec![
         RunEvent::Send { id: 7, message },
-        RunEvent::Receive { id: 7 },
+        RunEvent::Receive { id: 7, wire: None },
+        RunEvent::Receive {
+            id: 7,
+            wire: Some(Duration::from_micros(3)),
+        },
         RunEvent::Drop {
             id: 7,
             why: DropReason::Partition,
@@ -104,6 +108,7 @@ fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<RunEvent<'st
 
 const LINES: &str = r#"{"t":5,"event":"send","id":7,"message":{"src": "n0"}}
 {"t":5,"event":"recv","id":7}
+{"t":5,"event":"recv","id":7,"wire":3}
 {"t":5,"event":"drop","id":7,"why":"partition"}
 {"t":5,"event":"cut","kind":"hub","src_dest":[[0,1]]}
 {"t":5,"event":"heal"}

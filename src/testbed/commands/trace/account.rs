@@ -193,6 +193,7 @@ impl Account<'_> {
             findings.extend(result.describe_logged_error());
             findings.extend(result.describe_message_before_crash());
             findings.extend(result.describe_cpu_usage());
+            findings.extend(result.describe_overload());
         } else {
             findings.extend(result.warn_about_exception());
         }

@@ -3,6 +3,7 @@
 //! Like Maelstrom, the testbed sometimes *replaces* a client on purpose, as if it had crashed. The
 //! history lists each replacement as an unsuccessful operation, although no request was sent.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use hubcast::json::Json;
@@ -24,7 +25,8 @@ const MAX_ERROR_TEXT: usize = 60;
 
 /// Explains the unsuccessful operations with one sentence for each of the first few reasons, and
 /// shows the messages around one operation that failed for the main reason. The main reason is an
-/// unusable reply if there was one, and otherwise the most common. Returns `None` if all succeeded.
+/// unusable reply if there was one, and otherwise the most common among the requests that fare worst,
+/// because each type of request must succeed often enough. Returns `None` if all succeeded.
 pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     let mut groups = group_by_reason(run);
     let (main_reason, example) = groups
@@ -65,7 +67,7 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
 
 /// The operations that did not succeed, grouped by reason. Those whose reply the client could not
 /// use come first, because that is a bug in the node however slow the machine is. The other groups
-/// follow, largest first.
+/// follow, by how many requests of the [worst type](find_worst_type) they have, and then by size.
 fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<'a>>)> {
     let mut groups: BTreeMap<Reason, Vec<&Operation<'_>>> = BTreeMap::new();
     let replaced: BTreeSet<&usize> = run.replaced_clients.iter().collect();
@@ -95,10 +97,35 @@ fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<
 
     // `finding_kind` sorts unusable replies first, and is the same for all other reasons.
     let mut groups: Vec<_> = groups.into_iter().collect();
+    let worst_type = find_worst_type(run);
+    let is_worst = |operation: &Operation<'_>| Some(operation.kind.as_str()) == worst_type;
+    for (_, operations) in &mut groups {
+        operations.sort_by_key(|it| !is_worst(it));
+    }
     groups.sort_by_key(|(reason, operations)| {
-        (reason.finding_kind(), std::cmp::Reverse(operations.len()))
+        let worst = operations.partition_point(|it| is_worst(it));
+        (reason.finding_kind(), Reverse((worst, operations.len())))
     });
     groups
+}
+
+/// The type of request with the highest share of failures.
+fn find_worst_type<'a>(run: &'a Recorded<'a>) -> Option<&'a str> {
+    let sent = || {
+        run.operations
+            .iter()
+            .filter(|it| it.node.is_some() && it.ended.is_some())
+    };
+    let share_failed = |kind: &str| {
+        let all = sent().filter(|it| it.kind == kind);
+        let failed = all.clone().filter(|it| it.outcome != Completion::Ok);
+        failed.count() as f64 / all.count() as f64
+    };
+
+    let kinds = BTreeSet::from_iter(sent().map(|it| it.kind.as_str()));
+    kinds
+        .into_iter()
+        .max_by(|one, other| share_failed(one).total_cmp(&share_failed(other)))
 }
 
 /// Summarises, in one sentence, operations that failed for the same reason: "2 of 3 read requests
@@ -176,7 +203,7 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
         .iter()
         .filter_map(|operation| find_partition_at_start(run, operation))
         .collect();
-    let Some(first) = during.first().map(|index| run.partitions[*index]) else {
+    let Some(first) = during.iter().min().map(|index| run.partitions[*index]) else {
         return ", none sent during a partition".into();
     };
 

@@ -77,10 +77,13 @@ impl<'a> Recorded<'a> {
                         self.messages.push(message);
                     }
                 }
-                RunEvent::Receive { id } => {
-                    if let Some(&index) = index_by_id.get(&id) {
-                        // A duplicated message arrives twice, and the first time counts.
-                        self.messages[index].arrived.get_or_insert(now);
+                RunEvent::Receive { id, wire } => {
+                    // A duplicated message arrives twice, and the first time counts.
+                    if let Some(&index) = index_by_id.get(&id)
+                        && self.messages[index].arrived.is_none()
+                    {
+                        self.messages[index].arrived = Some(now);
+                        self.messages[index].wire = wire;
                     }
                 }
                 RunEvent::Stale { id } => {
@@ -133,6 +136,7 @@ impl<'a> Recorded<'a> {
             body: bodies.create(body, is_for_service, span),
             sent: now,
             arrived: None,
+            wire: None,
             dequeued: None,
             dropped: None,
             is_stale: false,

@@ -100,6 +100,8 @@ pub struct Message<'a> {
     pub sent: Mark,
     /// When it first arrived. Client messages arrive instantly.
     pub arrived: Option<Mark>,
+    /// The delay that the network gave it, if it took longer than that to arrive.
+    pub wire: Option<Duration>,
     /// When the node was given this request from a client, if it had to wait in the testbed.
     pub dequeued: Option<Mark>,
     /// When and why the network dropped it.

@@ -15,6 +15,7 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
         remarks.extend(result.describe_stuck_goroutines());
         remarks.extend(result.describe_logged_error());
         remarks.extend(result.describe_cpu_usage());
+        remarks.extend(result.describe_overload());
     }
 
     // Leave out a remark that repeats a warning or a problem, even with a label in front.

@@ -80,7 +80,7 @@ impl ExplainedRun {
             .describe_slow_clients()
             .filter(|_| self.options.maelstrom);
         let reasons: Vec<String> = [
-            self.describe_overload(),
+            self.describe_overload().filter(|_| self.passes()),
             self.describe_stalls(),
             backlog,
             load,
@@ -113,12 +113,14 @@ impl ExplainedRun {
     }
 
     /// Gives the nodes' CPU time, if they were CPU-bound and slowness can cause the leading finding.
+    /// A line about overload has that time already.
     pub fn describe_cpu_usage(&self) -> Option<String> {
         let cpu = self.counts.cpu.as_ref()?;
         let mut busy_at_end = self.counts.busy_nodes.iter();
         let were_bound = cpu.is_bottleneck() || busy_at_end.any(|&it| cpu.has_worked_long(it));
         let leading_kind = self.ranking().kinds().next()?;
-        (were_bound && leading_kind.may_be_slowness())
+        let is_said = cpu.is_bottleneck() && self.describe_overload().is_some();
+        (were_bound && leading_kind.may_be_slowness() && !is_said)
             .then(|| cpu.describe(&self.options.node_ids()))
     }
 

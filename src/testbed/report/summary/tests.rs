@@ -668,14 +668,16 @@ fn a_flood_fails_however_busy_the_machine_is() {
 }
 
 #[test]
-fn a_run_that_proves_too_little_counts_its_stricter_warning() {
+fn a_run_that_proves_too_little_shows_its_first_stricter_warning() {
     let mut verdict = Verdict::default();
     verdict.problems.add_stricter("T1 read no integer".into());
+    verdict.problems.add_stricter("T2 read too much".into());
     let options = run_options("test -w txn-rw-register --bin ./node");
     let mut run = explain(&options, Counts::default(), verdict);
     run.result.validity = Validity::NotValid;
     run.result.lacks_evidence = true;
 
     assert_eq!(run.screen(BRIEF).hidden_warnings, 1);
-    run.text().assert_contains("T1 read no integer");
+    run.report(BRIEF).assert_contains("T1 read no integer");
+    run.text().assert_contains("T2 read too much");
 }

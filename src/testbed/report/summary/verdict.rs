@@ -75,10 +75,16 @@ impl ExplainedRun {
         self.list_minor_warnings()
     }
 
-    /// The verdict's label and sentence.
+    /// The verdict's label and sentence. Unless it is a pass, any overload gets a line of its own.
     pub fn format_verdict(&self, layout: Layout) -> String {
         let (outcome, (summary, _)) = (self.outcome(), self.reasons());
-        layout.labeled(outcome.style(), outcome.label(), &summary)
+        let mut text = layout.labeled(outcome.style(), outcome.label(), &summary);
+        if let Some(overload) = self.describe_overload()
+            && !self.passes()
+        {
+            text += &layout.labeled(Style::Warning, "overload", &overload);
+        }
+        text
     }
 
     /// What follows a failure's verdict: whether Maelstrom would disagree, and how to trace it.

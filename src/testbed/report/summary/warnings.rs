@@ -7,7 +7,7 @@ use crate::explain::causes::Cause;
 use crate::run::options::Job;
 use crate::run::result::Metric;
 use crate::support::words::{duration, plural};
-use crate::workloads::FindingKind;
+use crate::workloads::{FindingKind, Rule};
 use crate::world::nemesis::FaultType;
 
 /// How long an ack may take, on top of the round trip. The star's takes one second.
@@ -57,7 +57,27 @@ impl ExplainedRun {
     /// The warnings of the kinds that matter little once a run has failed: about the rate that the
     /// clients managed, what the faults did not cover, and the rules that Maelstrom lacks.
     pub(super) fn list_minor_warnings(&self) -> Vec<String> {
-        [self.warn_about_coverage(), self.label_stricter_notes()].concat()
+        let mut stricter = self.label_stricter_notes();
+        if let Some(clue) = self.find_stricter_clue() {
+            stricter.retain(|note| !note.ends_with(&clue));
+        }
+        [self.warn_about_coverage(), stricter].concat()
+    }
+
+    /// The checker's note that may be the real cause, if data is missing or could not be checked:
+    /// that no reply had anything to check, or else that a reply was wrong.
+    fn find_stricter_clue(&self) -> Option<String> {
+        let find = |kind| {
+            let mut groups = self.verdict.problems.groups_of(&[Rule::Stricter]);
+            Some(groups.find(|it| it.check.kind() == kind)?.summary())
+        };
+        match self.ranking().kinds().next()? {
+            FindingKind::MissingData | FindingKind::Unchecked => {
+                find(FindingKind::Unchecked).or_else(|| find(FindingKind::WrongReply))
+            }
+            FindingKind::WrongReply => find(FindingKind::Unchecked),
+            _ => None,
+        }
     }
 
     /// Warns of a load or of faults that tested less than was asked for.
@@ -207,7 +227,7 @@ impl ExplainedRun {
             return None;
         }
 
-        let is_counted = self.ranking().has(FindingKind::TooManyMessages);
+        let is_counted = !self.passes() && self.describe_overload().is_some();
         let count = (!is_counted).then(|| format!("{count:.0} messages per operation"));
         self.breakdown.as_ref().map(ToString::to_string).or(count)
     }

@@ -1,7 +1,10 @@
 //! The events that the engine schedules for a later time, and their handlers.
 
+use std::time::Duration;
+
 use super::addresses::RequestId;
 use super::{Engine, PROGRESS_INTERVAL, Phase};
+use crate::recording::event::RunEvent;
 use crate::story::Action;
 use crate::support::failure::Failure;
 use crate::world::nemesis::LastPartition;
@@ -57,6 +60,22 @@ pub struct Packet {
     pub src: usize,
     pub dest: usize,
     pub line: Vec<u8>,
+    pub trip: Trip,
+}
+
+/// When a message was sent, and the delay that the network gave it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Trip {
+    pub sent: Instant,
+    pub wire: Duration,
+}
+
+impl Trip {
+    /// The event for the delivery of message `id`, `now`.
+    pub fn end(self, id: u64, now: Instant) -> RunEvent<'static, &'static [u8]> {
+        let wire = (now - self.sent > self.wire).then_some(self.wire);
+        RunEvent::Receive { id, wire }
+    }
 }
 
 /// Where a message for a node comes from.
@@ -66,6 +85,7 @@ pub enum Origin {
     /// A node or a service. The recording tracks the fate of such a message by its `id`.
     Server {
         id: u64,
+        trip: Trip,
     },
 }
 

@@ -411,8 +411,8 @@ impl Engine<'_> {
         let slot = &mut self.faults.slots[node];
         match (slot.state, origin) {
             (State::Up, Origin::Client) => self.write_to(node, &line),
-            (State::Up, Origin::Server { id }) => {
-                self.recording.record(now, RunEvent::Receive { id })?;
+            (State::Up, Origin::Server { id, trip }) => {
+                self.recording.record(now, trip.end(id, now))?;
                 self.write_to(node, &line)
             }
             // As in Maelstrom, a client's request does not wait for a restarted node's `init_ok`.
@@ -439,10 +439,10 @@ impl Engine<'_> {
 
         if buffered.len() < MAX_BUFFERED {
             buffered.push(message);
-            if let Origin::Server { id } = origin {
+            if let Origin::Server { id, .. } = origin {
                 self.host.handle_delay(id);
             }
-        } else if let Origin::Server { id } = origin {
+        } else if let Origin::Server { id, .. } = origin {
             self.drop_message(now, id, DropReason::Down)?;
         }
         Ok(())
@@ -473,7 +473,11 @@ impl Engine<'_> {
     }
 
     /// Hands a packet to a service, or queues it at a node.
-    pub(super) fn handle_arrival(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
+    pub(super) fn handle_arrival(
+        &mut self,
+        now: Instant,
+        mut packet: Packet,
+    ) -> Result<(), Failure> {
         if self.transport.is_service(packet.dest) {
             self.transport.release(&packet);
             return self.reply_as_service(now, packet);
@@ -482,7 +486,10 @@ impl Engine<'_> {
         match self.transport.network.reserve_inbox_slot(now, packet.dest) {
             // The packet goes through the queue even if its turn is now. If the engine is running
             // late, other events may be due before it.
-            Some(turn) => self.queue.schedule(turn, Queued::LeaveInbox(packet)),
+            Some(turn) => {
+                packet.trip.wire += turn - now;
+                self.queue.schedule(turn, Queued::LeaveInbox(packet));
+            }
             None => self.leave_inbox(now, packet)?,
         }
         Ok(())
@@ -490,7 +497,10 @@ impl Engine<'_> {
 
     pub(super) fn leave_inbox(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         self.transport.release(&packet);
-        let origin = Origin::Server { id: packet.id };
+        let origin = Origin::Server {
+            id: packet.id,
+            trip: packet.trip,
+        };
         self.deliver_line(now, packet.dest, origin, packet.line)
     }
 }

@@ -5,9 +5,11 @@
 //! To *record* a message is to write it to the run's files. To *log* it is to print it for
 //! `--log-net-send` or `--log-net-recv`.
 
+use std::time::Duration;
+
 use super::addresses::Purpose;
 use super::clients::Request;
-use super::events::{Packet, Queued};
+use super::events::{Packet, Queued, Trip};
 use super::floods::Sent;
 use super::inbox::Arrival;
 use super::lines::{invalid_line, malformed};
@@ -166,15 +168,19 @@ impl Engine<'_> {
         }
 
         let id = self.transport.next_id();
-        let short = self.load.shorten(body).map(|fields| {
-            cluster::line(&self.node_ids[src], dest, |out| {
-                write_members(&fields, out);
-                // Keep `in_reply_to`, which ties the reply to its request.
-                if let Some(reply) = body.get("in_reply_to") {
-                    out.value("in_reply_to", reply);
-                }
-            })
-        });
+        let short = self.load.shorten(body);
+        // A reply of the wrong type is evidence, and stays as it is.
+        let short = short
+            .filter(|it| it.get("type") == body.get("type"))
+            .map(|fields| {
+                cluster::line(&self.node_ids[src], dest, |out| {
+                    write_members(&fields, out);
+                    // Keep `in_reply_to`, which ties the reply to its request.
+                    if let Some(reply) = body.get("in_reply_to") {
+                        out.value("in_reply_to", reply);
+                    }
+                })
+            });
         self.recording
             .record_send(now, id, short.as_deref().unwrap_or(line))
     }
@@ -200,11 +206,15 @@ impl Engine<'_> {
             self.counts.server.bytes += line.len() as u64 + 1;
         }
 
-        let packet = Packet {
+        let mut packet = Packet {
             id,
             src,
             dest,
             line,
+            trip: Trip {
+                sent: now,
+                wire: Duration::ZERO,
+            },
         };
 
         // The network draws a delay for each copy that will arrive: none, one or two.
@@ -226,6 +236,7 @@ impl Engine<'_> {
         }
 
         for delay in [delay, duplicate_delay].into_iter().flatten() {
+            packet.trip.wire = delay;
             self.schedule_delivery(now, now + delay, packet.clone())?;
         }
         Ok(())
@@ -253,7 +264,7 @@ impl Engine<'_> {
         request: Packet,
     ) -> Result<(), Failure> {
         self.recording
-            .record(now, RunEvent::Receive { id: request.id })?;
+            .record(now, request.trip.end(request.id, now))?;
         self.log_recv(now, &request.line);
         if self.transport.is_service(request.src) {
             // A node put a service's name in `src`, so the reply would reach no node.

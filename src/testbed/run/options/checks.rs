@@ -7,7 +7,7 @@ use super::{Concurrency, OPTIONS, Options, WORKLOAD, accepted, node_config};
 use crate::support::args;
 use crate::workloads::{self, Group};
 
-/// The maximum number of node processes. Each needs three pipes and three threads.
+/// The maximum number of node processes. Each adds a pipe to every poll.
 const MAX_PROCESSES: usize = 500;
 
 /// The error if `--virtual` is combined with another program or with `--maelstrom`.

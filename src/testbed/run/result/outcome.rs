@@ -86,13 +86,7 @@ impl Check {
 impl RunResult {
     /// The findings that decide the run.
     pub fn ranking(&self) -> Ranking {
-        let mut ranking = Ranking::new(self.findings(), &self.delays());
-        let cpu = self.counts.cpu.as_ref();
-        let overload = self.describe_overload();
-        if overload.is_some() || cpu.is_some_and(|cpu| cpu.is_bottleneck()) {
-            ranking.lead_with_messages(overload);
-        }
-        ranking
+        Ranking::new(self.findings(), &self.delays())
     }
 
     /// The run's verdict.

@@ -243,12 +243,28 @@ impl RunResult {
         self.options.load.rate * self.options.load.time_limit.as_secs_f64()
     }
 
-    /// Gives the number of the nodes' messages, if the testbed could not keep up with them.
+    /// Whether the testbed could not keep up with the nodes' messages.
+    pub fn is_testbed_overloaded(&self) -> bool {
+        self.messages_per_op > Some(MAX_HARMLESS_MESSAGES) && self.counts.overload >= LONG_DELAY
+    }
+
+    /// Gives the number of the nodes' messages if they were too many for the testbed or the
+    /// machine, and in the latter case the nodes' CPU time.
     pub fn describe_overload(&self) -> Option<String> {
-        let count = self.messages_per_op?;
-        (count > MAX_HARMLESS_MESSAGES && self.counts.overload >= LONG_DELAY).then(|| {
-            format!("the testbed could not route {count:.0} messages per operation in time")
-        })
+        let count = self
+            .messages_per_op
+            .filter(|it| *it > MAX_HARMLESS_MESSAGES)?;
+        let messages = format!("{count:.0} messages per operation");
+        let cpu = self.counts.cpu.as_ref().filter(|cpu| cpu.is_bottleneck());
+        let cpu = cpu.map(|cpu| cpu.describe(&self.options.node_ids()));
+        if !self.is_testbed_overloaded() {
+            return Some(format!("with {messages}, {}", cpu?));
+        }
+
+        let cpu = cpu.map_or(String::new(), |cpu| format!("; {cpu}"));
+        Some(format!(
+            "the testbed could not route {messages} in time{cpu}"
+        ))
     }
 
     /// Whether the nodes sent far more messages than any protocol needs.

@@ -1,11 +1,13 @@
 //! What the screen says about a run that misses a limit.
 
+use std::fs;
 use std::time::Duration;
 
 use crate::explain::ExplainedRun;
 use crate::nodes::cpu::{CpuUsage, NodeUsage};
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
+use crate::report::summary::Layout;
 use crate::run::options::Job;
 use crate::run::result::{Finding, Quantiles, RunResult};
 use crate::run::{ProgressLine, run_virtual};
@@ -94,12 +96,39 @@ fn leading_kind(run: &ExplainedRun) -> FindingKind {
     run.ranking().kinds().next().unwrap()
 }
 
+fn find_overload_line(run: &ExplainedRun) -> Option<String> {
+    let verdict = run.format_verdict(Layout::FILE);
+    Some(verdict.split_once("\noverload: ")?.1.unwrapped())
+}
+
 #[test]
-fn the_messages_lead_if_the_nodes_fill_the_cpus() {
-    for (seconds, kind) in [
-        (0, FindingKind::NoFinalReply),
-        (1, FindingKind::TooManyMessages),
-    ] {
+fn a_miss_that_the_testbed_explains_gets_no_advice() {
+    let options = parse_run("efficient --virtual --time-limit 4 --bin flood --topology line");
+    for (wire, is_advised) in [(99_000, true), (1000, false)] {
+        let run = in_scratch_dir(|dir| {
+            let recording = Recording::create(dir).unwrap();
+            let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+
+            let path = dir.join("messages.jsonl");
+            let text = fs::read_to_string(&path).unwrap();
+            fs::write(
+                path,
+                text.replace(r#""recv","#, &format!(r#""recv","wire":{wire},"#)),
+            )
+            .unwrap();
+            ExplainedRun::new(result, dir)
+        });
+
+        let text = run.missed_limits.concat();
+        text.assert_contains("testbed");
+        assert_eq!(text.contains("--topology"), is_advised, "{text}");
+        assert!(run.fails());
+    }
+}
+
+#[test]
+fn full_cpus_follow_the_verdict() {
+    for seconds in [0, 1] {
         let run = run_without_final_reads(|result| {
             let (used, waited) = (Duration::from_secs(seconds), Duration::ZERO);
             result.counts.cpu = Some(CpuUsage {
@@ -108,12 +137,15 @@ fn the_messages_lead_if_the_nodes_fill_the_cpus() {
                 processors: 2,
             });
         });
-        assert_eq!(leading_kind(&run), kind);
+        assert_eq!(leading_kind(&run), FindingKind::NoFinalReply);
+        let line = find_overload_line(&run).unwrap_or_default();
+        assert_eq!(line.contains("25.0 s"), seconds > 0);
+        assert_eq!(run.describe_cpu_usage(), None);
     }
 }
 
 #[test]
-fn the_messages_lead_if_they_overload_the_testbed() {
+fn an_overloaded_testbed_follows_the_verdict() {
     for job in [Job::Efficient, Job::Test] {
         let run = |per_op, overload_ms| {
             run_without_final_reads(|result| {
@@ -124,13 +156,16 @@ fn the_messages_lead_if_they_overload_the_testbed() {
         };
 
         let overloaded = run(300.0, 5000);
-        assert_eq!(leading_kind(&overloaded), FindingKind::TooManyMessages);
+        assert_eq!(leading_kind(&overloaded), FindingKind::NoFinalReply);
+        find_overload_line(&overloaded)
+            .unwrap()
+            .assert_contains("300");
         assert_eq!(
             overloaded.late_value, None,
             "no time is put down to the nodes"
         );
-        assert_eq!(leading_kind(&run(300.0, 100)), FindingKind::NoFinalReply);
-        assert_eq!(leading_kind(&run(5.0, 5000)), FindingKind::NoFinalReply);
+        assert_eq!(find_overload_line(&run(300.0, 100)), None);
+        assert_eq!(find_overload_line(&run(5.0, 5000)), None);
     }
 }
 

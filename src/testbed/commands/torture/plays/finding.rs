@@ -190,6 +190,7 @@ fn collect_evidence(
     evidence.extend(
         result
             .describe_cpu_usage()
+            .or_else(|| result.describe_overload())
             .map(|text| layout.indented(&text)),
     );
     evidence.extend(result.describe_flood().map(|text| layout.warning(&text)));

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Values;
-use super::route::Step;
 use crate::workloads::StableItem;
 
 /// One node does the holding if it accounts for this share of all the time held.
@@ -17,9 +16,12 @@ const MAIN_SHARE: f64 = 0.6;
 pub struct Journey {
     pub value: StableItem,
     pub hops: usize,
+    /// The delay that the simulated network gave its messages.
     pub on_wire: Duration,
     /// The time that the nodes [held](super::route) the value.
     pub held: Duration,
+    /// The rest of the time: the testbed was late to read or deliver a message.
+    pub in_testbed: Duration,
     /// The node that accounts for most of the time held, if one does.
     pub main_holder: Option<usize>,
     /// For how long reads went on missing the value after its last node had received it.
@@ -46,16 +48,20 @@ impl Values<'_> {
         let mut by_node: BTreeMap<usize, Duration> = BTreeMap::new();
         for step in &route {
             *by_node.entry(step.src).or_default() += self.run.time_held(step.source.at, step.sent);
+            *by_node.entry(step.dest).or_default() += step.time_queued(self.run);
         }
         let held: Duration = by_node.values().sum();
         let (holder, longest) = by_node.into_iter().max_by_key(|(_, time)| *time)?;
 
+        let on_wire = route.iter().map(|step| step.on_wire).sum();
+        let total = arrival.at.time - route.first()?.source.at.time;
         let last_miss = (!value.latency.is_zero()).then_some(value.known + value.latency);
         Some(Journey {
             value,
             hops: route.len(),
-            on_wire: route.iter().map(Step::time_on_wire).sum(),
+            on_wire,
             held,
+            in_testbed: total.saturating_sub(on_wire + held),
             main_holder: (longest > held.mul_f64(MAIN_SHARE)).then_some(holder),
             read_lag: last_miss.map_or(Duration::ZERO, |at| at - arrival.at.time),
         })
@@ -152,6 +158,25 @@ mod tests {
             .unwrap()
             .text(&run)
             .assert_lacks("held");
+    }
+
+    #[test]
+    fn late_reads_and_deliveries_are_the_testbeds_time() {
+        let files = files(&record([&[(50, "n1 n0"), (120, "n0 n2")]; 3]));
+        let mut run = files.parse();
+        run.backlogs = vec![Instant::from_millis(5010)..Instant::from_millis(5050)];
+        for message in &mut run.messages {
+            message.wire = Some(Duration::from_millis(15));
+        }
+
+        let item = StableItem {
+            value: 5,
+            known: Instant::ZERO,
+            latency: Duration::ZERO,
+        };
+        let journey = Values::new(&run).follow(item).unwrap();
+        let times = [journey.on_wire, journey.held, journey.in_testbed];
+        assert_eq!(times.map(|time| time.as_millis()), [30, 60, 50]);
     }
 
     #[test]

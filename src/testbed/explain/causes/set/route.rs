@@ -7,22 +7,34 @@
 use std::time::Duration;
 
 use super::{Arrival, Spread};
-use crate::recording::reader::Party;
+use crate::recording::reader::{Party, Recorded};
 use crate::workloads::Mark;
 
 /// One hop of a value's route.
 #[derive(Clone, Copy)]
 pub(super) struct Step {
     pub src: usize,
+    pub dest: usize,
     /// How the sender got the value.
     pub source: Arrival,
     pub sent: Mark,
     pub arrived: Mark,
+    /// The delay that the network gave the message.
+    pub on_wire: Duration,
 }
 
 impl Step {
-    pub fn time_on_wire(&self) -> Duration {
-        self.arrived.time - self.sent.time
+    /// How long the message waited for its receiver to come back, if that was down or paused.
+    pub fn time_queued(&self, run: &Recorded<'_>) -> Duration {
+        let due = self.sent.time + self.on_wire;
+        let was_down = run.outages[self.dest].iter().any(|outage| {
+            outage.start < self.arrived && outage.end.is_none_or(|end| due < end.time)
+        });
+        if was_down {
+            self.arrived.time - due
+        } else {
+            Duration::ZERO
+        }
     }
 }
 
@@ -49,15 +61,18 @@ impl Spread<'_> {
     /// known to have had the value.
     pub(super) fn find_step(&self, message: usize) -> Option<Step> {
         let message = &self.run.messages[message];
-        let (src, _) = message.link()?;
+        let (src, dest) = message.link()?;
+        let arrived = message.arrived?;
         let first = *self.arrivals.get(&src).filter(|it| it.at < message.sent)?;
 
         let returned = self.find_return(src, message.dest);
         Some(Step {
             src,
+            dest,
             source: returned.filter(|it| it.at < message.sent).unwrap_or(first),
             sent: message.sent,
-            arrived: message.arrived?,
+            arrived,
+            on_wire: message.wire.unwrap_or(arrived.time - message.sent.time),
         })
     }
 

@@ -41,7 +41,7 @@ pub fn files(text: &str) -> Files {
             }
             [client, node, kind, value] if client.starts_with('c') => {
                 let op = match kind {
-                    "read" => r#""op":"read""#.into(),
+                    _ if kind == "read" || value == "?" => format!(r#""op":"{kind}""#),
                     _ => format!(r#""op":"{kind}","value":{value}"#),
                 };
                 let request = format!(r#""type":"{kind}","msg_id":{id}"#);
@@ -328,6 +328,13 @@ fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
         "2 of 3 read requests to n0 timed out, all sent during the partition from 0.100 s to \
          0.500 s. 1 of 1 read requests to n1 timed out while the node was down."
     );
+}
+
+#[test]
+fn the_example_of_an_error_is_of_the_type_that_fares_worst() {
+    let text =
+        "50 c0 n0 read ?\n60 c0 n0 read ?\n70 c0 n0 read []\n600 kill 1\n700 c1 n1 broadcast ?";
+    assert_eq!(explanation(text, "errors").nodes, [1]);
 }
 
 #[test]

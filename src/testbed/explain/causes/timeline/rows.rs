@@ -9,13 +9,16 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 use hubcast::time::Instant;
+use hubcast::workload::Name;
 
 use super::exchanges::list_kinds;
 use super::{Exchanges, Focus, body, count_kinds, key_of};
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
-use crate::recording::reader::{Completion, Operation, Outage, Partition, Party, Recorded};
-use crate::support::words::seconds;
+use crate::recording::reader::{
+    self, Completion, Message, Operation, Outage, Partition, Party, Recorded,
+};
+use crate::support::words::{plural, seconds};
 
 /// A message that takes longer than this is marked with its arrival time.
 const SLOW_DELIVERY: Duration = Duration::from_millis(3);
@@ -33,16 +36,15 @@ pub fn describe_message(
 ) -> Sentence {
     let run = exchanges.run;
     let message = &run.messages[index];
-    let content = load_content(exchanges, focus, index);
+    let content = describe_content(exchanges, focus, index);
     let mut notes = describe_role(exchanges, focus, shown, index);
     add_delivery_notes(&mut notes, exchanges, focus, shown, index);
 
     let mut words = format!(
-        "{} -> {}  {}{}",
+        "{} -> {}  {}{content}",
         run.name(message.src),
         run.name(message.dest),
         body::clip(message.kind()),
-        body::describe(&content, focus)
     );
     if !notes.is_empty() {
         words += &format!("  ({})", notes.join("; "));
@@ -68,24 +70,50 @@ pub fn describe_message(
     }
 }
 
-/// The body of message `index`. The recording abbreviates long replies to a `count`, so those in
+/// The fields of message `index`. The recording abbreviates a long reply to a `count`, so those in
 /// focus are taken from the history, which has them in full.
-fn load_content(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Json<'static> {
-    let mut content = exchanges.run.messages[index].body.load();
-    for operation in &focus.operations {
-        let [_, reply] = exchanges.of_operation(operation);
-        let is_result = reply == Some(index) && operation.outcome == Completion::Ok;
-        if is_result && content.get("count").is_some() {
-            content = match &operation.shown {
-                Some(shown) => {
-                    let values = shown.values().into_iter().map(Json::Int).collect();
-                    Json::Object(vec![("values".into(), Json::Array(values))])
-                }
-                None => operation.answer.to_static(),
-            };
-        }
+fn describe_content(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> String {
+    let message = &exchanges.run.messages[index];
+    let content = message.body.load();
+    // A node may have sent a `count` of its own, beside the usual field.
+    let is_only_field = reader::content(&content).count() == 1;
+    let count = content
+        .get("count")
+        .and_then(Json::as_count)
+        .filter(|_| is_only_field);
+    let (Some(count), Some(name)) = (count, name_long_field(exchanges.run, message)) else {
+        return body::describe(&content, focus);
+    };
+
+    let mut operations = focus.operations.iter();
+    let operation = operations.find(|it| exchanges.of_operation(it)[1] == Some(index));
+    match operation.and_then(|it| restore_long_field(it)) {
+        Some(value) => format!(" {name}={}", body::shorten_json(&value, focus)),
+        None => format!(" {name}=({})", plural(count as usize, "item")),
     }
-    content
+}
+
+/// The field that the recording may leave out of this message.
+fn name_long_field(run: &Recorded<'_>, message: &Message<'_>) -> Option<&'static str> {
+    if message.is_between_servers() {
+        return None;
+    }
+    match run.workload()? {
+        Name::Broadcast => Some("messages"),
+        Name::GSet => Some("value"),
+        Name::Kafka => Some("msgs"),
+        Name::Txn | Name::TxnListAppend => Some("txn"),
+        Name::Echo | Name::UniqueIds | Name::GCounter | Name::PnCounter | Name::LinKv => None,
+    }
+}
+
+fn restore_long_field(operation: &Operation<'_>) -> Option<Json<'static>> {
+    let field = |name| operation.answer.get(name).map(Json::to_static);
+    let Some(shown) = &operation.shown else {
+        return field("msgs").or_else(|| field("shown"));
+    };
+    let integers = shown.values().into_iter().map(Json::Int);
+    Some(Json::Array(integers.chain(field("other")).collect()))
 }
 
 /// Notes on the part that message `index` plays in the operations in focus.

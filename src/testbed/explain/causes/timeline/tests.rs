@@ -38,6 +38,31 @@ fn shows_at_most_twelve_messages_and_counts_the_rest() {
 }
 
 #[test]
+fn a_long_reply_is_shown_with_the_field_that_the_node_sent() {
+    for (write, kind, recorded, shown) in [
+        ("send", "poll", r#""offsets":{},"msgs":{}"#, "msgs={}"),
+        ("txn", "txn", r#""txn":[],"shown":[7]"#, "txn=[7]"),
+        ("broadcast", "read", r#""ranges":[[7,7]]"#, "messages=[7]"),
+        ("add", "read", r#""ranges":[[7,7]]"#, "value=[7]"),
+    ] {
+        let mut sample = Sample::new(&["n0"]);
+        sample.add_op([1, 2], (1, "n0"), &format!(r#""op":"{write}""#), "");
+        sample.begin_send(5, "c2", "n0", &format!(r#""type":"{kind}","msg_id":1"#));
+        sample.begin_send(
+            6,
+            "n0",
+            "c2",
+            &format!(r#""type":"{kind}_ok","count":1,"in_reply_to":1"#),
+        );
+        sample.add_to_history(5, "c2", "invoke", &format!(r#""op":"{kind}""#));
+        sample.add_to_history(6, "c2", "ok", &format!(r#""op":"{kind}",{recorded}"#));
+        timeline(sample)
+            .text(80)
+            .assert_contains(&format!("{kind}_ok {shown}\n"));
+    }
+}
+
+#[test]
 fn marks_a_dropped_message_only_if_it_is_part_of_the_witness() {
     let mut sample = Sample::new(&["n0", "n1"]);
     sample.add_op([10, 11], (1, "n0"), READ, "");
