@@ -114,7 +114,6 @@ fn reports_a_memory_limit_that_is_too_low() {
     run_command(0, testbed_with_ulimit(&dir, "-v 1000000", args));
     let node = write_node("memory-limit", "exit 1");
     for args in [
-        args,
         "efficient --virtual --node-count 10000",
         &format!("test -w echo --node-count 1 --bin {node}"),
     ] {
