@@ -5,6 +5,7 @@
 //! - soon after that, every node sleeps.
 //!
 //! These tests know nothing of the star's fields, timers or deltas, so a correct variation passes.
+//! Only one of them checks the last promise, which a star with heartbeats does not make.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
@@ -23,79 +24,114 @@ const LATENCY: Ms = 100;
 /// How long the values may take after the last fault or write. Maelstrom waits as long.
 const SPREAD_WITHIN: Ms = 10_000;
 
-/// How much longer the nodes may stay awake.
-const SLEEP_WITHIN: Ms = 20_000;
+/// How long a run goes on once the values are everywhere, so that late messages arrive too.
+const AFTERMATH: Ms = 3000;
 
-/// No run of a correct star comes near this many turns.
-const MAX_TURNS: usize = 50_000;
+/// How long the nodes may stay awake after the last fault or write.
+const SLEEP_WITHIN: Ms = 30_000;
+
+/// No correct star comes near this many turns in one second.
+const MAX_TURNS: usize = 20_000;
 
 /// How many of the last messages a failure prints.
 const SHOWN: usize = 20;
 
 #[test]
 fn every_fate_of_the_first_four_messages_is_survived() {
-    // Each fate lists the delays of the copies that arrive: on time, dropped, late or duplicated.
-    const FATES: [&[Ms]; 4] = [&[LATENCY], &[], &[2500], &[LATENCY, 2500]];
+    for case in 0..256 {
+        with_fates(case).expect_spread();
+    }
+}
 
-    for case in 0..4_usize.pow(4) {
-        let fates = [1, 4, 16, 64].map(|place| FATES[case / place % 4]);
-        let mut cluster = Cluster::new(3, format!("the first messages' delays were {fates:?}"));
-        cluster.write(0, 1);
-        cluster.write(50, 1);
-        cluster.write(400, 2);
-
-        let mut fates = fates.into_iter();
-        cluster.run(|_, _, _| fates.next().unwrap_or(&[LATENCY]).to_vec());
+#[test]
+fn random_faults_are_survived() {
+    for seed in seeds() {
+        with_random_faults(seed).expect_spread();
     }
 }
 
 #[test]
 fn a_burst_through_a_leaf_survives_drops() {
-    let mut cluster = Cluster::new(3, "a third of the messages were dropped".into());
+    let mut random = Random(0);
+    let name = "a third of the messages were dropped".into();
+    let mut cluster = Cluster::new(3, name, move |now, _, _| {
+        let is_dropped = now < 3000 && random.below(3) == 0;
+        if is_dropped { vec![] } else { vec![LATENCY] }
+    });
+
     for time in 0..150 {
         cluster.write(time, 1);
     }
+    cluster.expect_spread();
+}
 
-    let random = &mut Random(0);
-    cluster.run(|now, _, _| {
-        let is_dropped = now < 3000 && random.below(3) == 0;
-        if is_dropped {
+#[test]
+fn every_node_falls_asleep_in_the_end() {
+    let random = seeds().map(with_random_faults);
+    for mut cluster in random.chain((0..256).map(with_fates)) {
+        cluster.expect_sleep();
+    }
+}
+
+/// Three nodes. The digits of `case` in base 4 say what becomes of their first four messages.
+fn with_fates(case: usize) -> Cluster {
+    // Each fate lists the delays of the copies that arrive: on time, dropped, late or duplicated.
+    const FATES: [&[Ms]; 4] = [&[LATENCY], &[], &[2500], &[LATENCY, 2500]];
+
+    let fates = [1, 4, 16, 64].map(|place| FATES[case / place % 4]);
+    let name = format!("the first messages' delays were {fates:?}");
+    let mut fates = fates.into_iter();
+    let network = move |_, _, _| fates.next().unwrap_or(&[LATENCY]).to_vec();
+
+    let mut cluster = Cluster::new(3, name, network);
+    cluster.write(0, 1);
+    cluster.write(50, 1);
+    cluster.write(400, 2);
+    cluster
+}
+
+fn seeds() -> impl Iterator<Item = u64> {
+    let chosen = std::env::var("SEED").map(|seed| seed.parse().expect("SEED is a number"));
+    chosen.map_or(0..=99, |seed| seed..=seed)
+}
+
+fn with_random_faults(seed: u64) -> Cluster {
+    // The challenges have 1, 5 and 25 nodes.
+    let mut random = Random(seed);
+    let count = match seed % 50 {
+        47 => 1,
+        48 => 6 + random.below(10),
+        49 => 25,
+        _ => 2 + random.below(4),
+    };
+    let writes = [(); 8].map(|()| (random.below(4000), random.below(count) as usize));
+
+    // One node is cut off. In every tenth run, that lasts for minutes.
+    let cut_off = random.below(count) as usize;
+    let start = random.below(4000);
+    let length = if seed.is_multiple_of(10) {
+        120_000
+    } else {
+        3000
+    };
+    let cut = start..start + length + random.below(length);
+
+    let name = format!("{count} nodes; to repeat only this run, set SEED={seed}");
+    let mut cluster = Cluster::new(count as usize, name, move |now, src, dest| {
+        if cut.contains(&now) && [src, dest].contains(&cut_off) {
             Vec::new()
+        } else if now < 6000 {
+            let copies = 0..random.below(3);
+            copies.map(|_| random.below(2000)).collect()
         } else {
             vec![LATENCY]
         }
     });
-}
 
-#[test]
-fn random_faults_are_survived() {
-    let chosen = std::env::var("SEED").map(|seed| seed.parse().expect("SEED is a number"));
-    for seed in chosen.map_or(0..=99, |seed| seed..=seed) {
-        let random = &mut Random(seed);
-        let count = 2 + random.below(4);
-        let repeat = format!("to repeat only this run, set SEED={seed}");
-        let mut cluster = Cluster::new(count as usize, repeat);
-        for _ in 0..8 {
-            cluster.write(random.below(4000), random.below(count) as usize);
-        }
-
-        // One node is cut off. In every tenth run, that lasts for minutes.
-        let cut_off = random.below(count) as usize;
-        let start = random.below(4000);
-        let length = if seed % 10 == 0 { 120_000 } else { 3000 };
-        let cut = start..start + length + random.below(length);
-
-        cluster.run(|now, src, dest| {
-            if cut.contains(&now) && [src, dest].contains(&cut_off) {
-                Vec::new()
-            } else if now < 6000 {
-                let copies = 0..random.below(3);
-                copies.map(|_| random.below(2000)).collect()
-            } else {
-                vec![LATENCY]
-            }
-        });
+    for (time, node) in writes {
+        cluster.write(time, node);
     }
+    cluster
 }
 
 /// Pseudo-random numbers from a seed, by a linear congruential generator with Knuth's constants.
@@ -118,6 +154,9 @@ enum Event {
 
 struct Cluster {
     stars: Vec<Star>,
+    /// Given the time, the sender and the receiver of a message, returns a delay for each copy
+    /// that arrives.
+    network: Box<dyn FnMut(Ms, usize, usize) -> Vec<Ms>>,
     /// The values that each node has accepted or shown, and all that the clients have written.
     known: Vec<BTreeSet<String>>,
     written: BTreeSet<String>,
@@ -125,6 +164,8 @@ struct Cluster {
     queue: BTreeMap<Ms, VecDeque<(usize, Event)>>,
     start: Instant,
     now: Ms,
+    /// How many turns there have been in each second.
+    turns: BTreeMap<Ms, usize>,
     /// When the last fault or write is over.
     calm_from: Ms,
     /// For a failure: the last messages, and which run this is.
@@ -133,14 +174,21 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn new(count: usize, name: String) -> Cluster {
+    /// As in Maelstrom, all nodes get `init`, and then all get `topology`.
+    fn new(
+        count: usize,
+        name: String,
+        network: impl FnMut(Ms, usize, usize) -> Vec<Ms> + 'static,
+    ) -> Cluster {
         let mut cluster = Cluster {
             stars: (0..count).map(|_| Star::default()).collect(),
+            network: Box::new(network),
             known: vec![BTreeSet::new(); count],
             written: BTreeSet::new(),
             queue: BTreeMap::new(),
             start: Instant::now(),
             now: 0,
+            turns: BTreeMap::new(),
             calm_from: 0,
             history: VecDeque::new(),
             name,
@@ -148,6 +196,11 @@ impl Cluster {
         for node in 0..count {
             let init = wire::init(&format!("n{node}"), count);
             cluster.schedule(0, node, Event::Message(request(node, &init)));
+        }
+
+        let topology = wire::topology(count);
+        for node in 0..count {
+            cluster.schedule(0, node, Event::Message(request(node, &topology)));
         }
         cluster
     }
@@ -164,39 +217,44 @@ impl Cluster {
         self.queue.entry(time).or_default().push_back((node, event));
     }
 
-    /// Runs until every node sleeps, and checks the promises. Given the time, the sender and the
-    /// receiver of a message, `network` returns a delay for each copy that arrives.
-    fn run(&mut self, mut network: impl FnMut(Ms, usize, usize) -> Vec<Ms>) {
-        let mut spread_at = None;
-        for _ in 0..MAX_TURNS {
-            let Some((node, event)) = self.next_event() else {
-                return self.check_spread(spread_at);
-            };
-            if self.now > self.calm_from + SPREAD_WITHIN + SLEEP_WITHIN {
-                self.check_spread(spread_at);
-                panic!("n{node} is still awake long after the last fault");
-            }
-
-            for line in self.run_turn(node, event).lines() {
-                self.route(node, line, &mut network);
-            }
-            if self.known.iter().all(|values| *values == self.written) {
-                spread_at.get_or_insert(self.now);
-            }
+    /// Runs until every value is everywhere, and a little longer.
+    fn expect_spread(&mut self) {
+        while let Some(node) = self.known.iter().position(|it| *it != self.written) {
+            assert!(
+                self.step(self.calm_from + SPREAD_WITHIN),
+                "n{node} lacks a value: {SPREAD_WITHIN} ms after the last fault, it has {:?} of {:?}",
+                self.known[node],
+                self.written
+            );
         }
-        panic!("the nodes are still awake after {MAX_TURNS} turns");
+
+        let end = self.now + AFTERMATH;
+        while self.step(end) {}
     }
 
-    fn check_spread(&self, spread_at: Option<Ms>) {
-        for (node, values) in self.known.iter().enumerate() {
-            assert_eq!(*values, self.written, "n{node} lacks a value");
-        }
-
-        let took = spread_at.unwrap().saturating_sub(self.calm_from);
+    /// Runs until no node has a deadline, and no message is in flight.
+    fn expect_sleep(&mut self) {
+        while self.step(self.calm_from + SLEEP_WITHIN) {}
         assert!(
-            took <= SPREAD_WITHIN,
-            "the last value arrived {took} ms after the last fault"
+            self.now <= self.calm_from + SLEEP_WITHIN,
+            "a node is still awake long after the last fault"
         );
+    }
+
+    /// Moves on to the next event, and runs it unless it is after `end`. Returns whether it ran.
+    fn step(&mut self, end: Ms) -> bool {
+        let Some((node, event)) = self.next_event().filter(|_| self.now <= end) else {
+            return false;
+        };
+
+        let turns = self.turns.entry(self.now / 1000).or_default();
+        *turns += 1;
+        assert!(*turns < MAX_TURNS, "{MAX_TURNS} turns in one second");
+
+        for line in self.run_turn(node, event).lines() {
+            self.route(node, line);
+        }
+        true
     }
 
     /// Moves the clock to the next event, if there is any.
@@ -245,7 +303,7 @@ impl Cluster {
     }
 
     /// Takes a line from the node `src` to the client, or through the network to another node.
-    fn route(&mut self, src: usize, line: &str, network: impl FnOnce(Ms, usize, usize) -> Vec<Ms>) {
+    fn route(&mut self, src: usize, line: &str) {
         let json = json::parse(line).expect(line);
         let message = Message::read(&json).expect(line);
         let Some(dest) = message.dest.strip_prefix('n') else {
@@ -253,7 +311,7 @@ impl Cluster {
         };
         let dest = dest.parse().expect(line);
 
-        let delays = network(self.now, src, dest);
+        let delays = (self.network)(self.now, src, dest);
         for delay in &delays {
             self.schedule(self.now + delay, dest, Event::Message(line.into()));
         }

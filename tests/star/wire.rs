@@ -102,6 +102,19 @@ pub fn init(id: &str, count: usize) -> String {
     format!(r#""type":"init","node_id":"{id}","node_ids":{ids:?}"#)
 }
 
+/// The fields of a `topology` request with Maelstrom's default, a square grid.
+pub fn topology(count: usize) -> String {
+    let side = (count - 1).isqrt() + 1;
+    let distance =
+        |a: usize, b: usize| (a / side).abs_diff(b / side) + (a % side).abs_diff(b % side);
+    let entries = Vec::from_iter((0..count).map(|node| {
+        let neighbours = (0..count).filter(|other| distance(node, *other) == 1);
+        let names = Vec::from_iter(neighbours.map(|other| format!("n{other}")));
+        format!(r#""n{node}":{names:?}"#)
+    }));
+    format!(r#""type":"topology","topology":{{{}}}"#, entries.join(","))
+}
+
 /// A message whose body has these `fields`, without a line break.
 pub fn line(src: &str, dest: &str, fields: &str) -> String {
     format!(r#"{{"src":"{src}","dest":"{dest}","body":{{{fields}}}}}"#)
