@@ -239,6 +239,19 @@ fn the_playground_knows_the_star() {
             && $('status-0').textContent === 'awaits ack: 11 12' || $('say').textContent)",
     );
 
+    let init = r#"field(body, "node_ids", list))"#;
+    let greet =
+        r#"[send(me, it, type="delta", offset=0, values=[], ack=0, run=7) for it in links]"#;
+    let port = edit("greeter", "src/star.py", init, &format!("{init}; {greet}"));
+    page.open("star-greeter", &format!("trace {story} --bin {port}"));
+    page.check(
+        "messages that are sent at init are shown, with their extra fields",
+        "const said = run.sentences.map(each => each.words);
+         said.filter(words => / sends .*run=7/.test(words)).length === 4 || said",
+    );
+    page.eval("goTo(50)");
+    page.save_viewport("star-greeter");
+
     let node = quote(root().join("src/lesson/programs/03-clock.py"));
     let story = quote(root().join("src/lesson/stories/lost-ack.story"));
     page.open("fresh-ack", &format!("trace {story} --bin {node}"));

@@ -97,17 +97,26 @@ impl Explanation {
         let follows_value = self.word.is_some() && !self.is_timeline;
         if follows_value && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
             rows.retain(|row| row.is_general_or_at(&self.nodes));
-            while rows.len() > MAX_MESSAGES {
-                // Deliveries go first, since a drop or a fault may be the cause.
-                let is_delivery = |row: &Sentence| row.mark() == Some(LaneMark::Received);
-                rows.remove(
-                    rows.iter()
-                        .rposition(is_delivery)
-                        .unwrap_or(MAX_MESSAGES / 2),
-                );
+
+            // Deliveries go first, since a drop or a fault may be the cause.
+            let is_delivery = |row: &Sentence| row.mark() == Some(LaneMark::Received);
+            while rows.len() > MAX_MESSAGES
+                && let Some(last) = rows.iter().rposition(is_delivery)
+            {
+                rows.remove(last);
             }
             let hidden = self.sentences.len() - rows.len();
-            facts.push(format!("Not shown: {}.", plural(hidden, "other event")));
+            facts.extend(
+                (hidden > 0).then(|| format!("Not shown: {}.", plural(hidden, "other event"))),
+            );
+
+            // A gap among the rest gets a mark, or a node might restart without having been killed.
+            if rows.len() > MAX_MESSAGES {
+                let gap = MAX_MESSAGES / 2..rows.len() + 1 - MAX_MESSAGES / 2;
+                let words = format!("({} left out here)", plural(gap.len(), "event"));
+                let mark = Sentence::fault(rows[gap.start].at, &[], &words);
+                rows.splice(gap, [mark]);
+            }
         }
 
         // The sentences about a value call it "it", and a timeline has no heading that names it.

@@ -12,7 +12,7 @@ use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::{Files, Recorded};
 use crate::report::page::{escape_for_script, list, script, string};
 use crate::report::style::{STYLESHEET, header};
-use crate::story::{Action, Story};
+use crate::story::{Action, Story, Subject};
 use crate::support::args::caller;
 use crate::support::html::escape_html;
 use crate::support::terminal::strip_controls;
@@ -91,8 +91,8 @@ fn whys_as_json(run: &Recorded<'_>, items: &[String]) -> String {
 pub fn fill(story: &Story, program: Option<&Program>, source: Source<'_>, fields: &str) -> String {
     let kind = match program.map_or(Kind::Hubcast, |program| program.kind) {
         Kind::Hubcast => "hubcast",
-        Kind::Star => "star",
-        Kind::Flood | Kind::External => "other",
+        Kind::Star if story.subject() == Subject::Broadcast => "star",
+        Kind::Star | Kind::Flood | Kind::External => "other",
     };
     let (story, commands) = (story_as_json(story), commands_as_json(source, program));
     let data = format!(r#"{{"story":{story},"program":"{kind}","commands":{commands},{fields}}}"#);
@@ -154,12 +154,13 @@ pub fn story_as_json(story: &Story) -> String {
     }
 
     format!(
-        r#"{{"text":{},"about":{},"nodes":{},"workload":"{}","latency":{},"nextValue":{},"steps":{},"captions":{}}}"#,
+        r#"{{"text":{},"about":{},"nodes":{},"workload":"{}","latency":{},"isWarm":{},"nextValue":{},"steps":{},"captions":{}}}"#,
         string(&story.text),
         string(&opening_comment(&story.text)),
         story.nodes,
         story.workload.name(),
         story.latency.as_millis(),
+        story.is_warm,
         next_value(story),
         list(steps),
         list(captions),

@@ -338,6 +338,15 @@ fn the_example_of_an_error_is_of_the_type_that_fares_worst() {
 }
 
 #[test]
+fn a_timeline_counts_the_faults_that_it_skips() {
+    let restarts = (60..70).map(|at| format!("{at}0 kill 2\n{at}5 start 2\n"));
+    let text = SENT_ONCE.to_owned() + &String::from_iter(restarts);
+    let rows = explanation(&text, "6").timeline().rows;
+    assert_eq!(rows.len(), 12);
+    rows[6].words.assert_contains("13 events");
+}
+
+#[test]
 fn errors_that_also_occur_without_a_partition_are_not_tied_to_it() {
     let text = "50 c0 n0 read []\n100 cut\n200 c0 n0 read ?\n500 heal\n700 c0 n0 read ?";
     let expected = "2 of 3 read requests to n0 timed out, 1 of them while no link was cut.";

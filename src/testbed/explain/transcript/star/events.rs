@@ -16,6 +16,7 @@ use crate::explain::transcript::warm_up;
 use crate::nodes::program::Program;
 use crate::recording::reader::{Message, Operation, Recorded};
 use crate::story::{Action, Story};
+use crate::support::words::abridge;
 use crate::workloads::Mark;
 use crate::world::network::DropReason;
 
@@ -34,6 +35,8 @@ pub struct Delta {
     pub offset: u64,
     pub values: Vec<i64>,
     pub ack: u64,
+    /// Any other fields, each as ", name=value".
+    pub extras: String,
     pub sent: Mark,
     pub arrived: Option<Mark>,
     pub dropped: Option<(Mark, DropReason)>,
@@ -86,12 +89,18 @@ impl Delta {
             None | Some(Json::Null) => &[],
             Some(values) => values.as_array()?,
         };
+        let extras = body
+            .as_object()?
+            .iter()
+            .filter(|(name, _)| !["type", "offset", "values", "ack"].contains(&&**name))
+            .map(|(name, value)| format!(", {}={}", abridge(name.escape_debug()), abridge(value)));
         Some(Delta {
             src,
             dest,
             offset: count("offset")?,
             values: values.iter().map(Json::as_int).collect::<Option<_>>()?,
             ack: count("ack")?,
+            extras: extras.collect(),
             sent: message.sent,
             arrived: message.arrived,
             dropped: message.dropped,

@@ -336,7 +336,7 @@ fn parenthesize(notes: &[String]) -> String {
 }
 
 fn notation(delta: &Delta) -> String {
-    describe_delta(delta.offset, &delta.values, delta.ack)
+    describe_delta(delta.offset, &delta.values, delta.ack) + &delta.extras
 }
 
 fn style_of(delta: &Delta) -> Style {

@@ -186,7 +186,7 @@ impl<'a> Narrator<'a> {
             is_simulated: program.kind == Kind::Star,
             deltas,
             transfers: BTreeMap::new(),
-            warm_up_deltas: deltas.partition_point(|delta| delta.sent < run.began),
+            warm_up_deltas: deltas.partition_point(|delta| story.is_warm && delta.sent < run.began),
             now: run.began,
             values: vec![BTreeSet::new(); story.nodes],
             first_arrivals: BTreeMap::new(),
@@ -336,9 +336,9 @@ impl<'a> Narrator<'a> {
         lines.join("\n")
     }
 
-    /// Whether the warm-up, which is not narrated, is over.
+    /// Whether the warm-up, which is not narrated, is over. Without one, even `init` may send deltas.
     fn has_begun(&self) -> bool {
-        self.now >= self.run.began
+        !self.story.is_warm || self.now >= self.run.began
     }
 
     /// Adds a sentence about the current event. `delta` is the index of the one that it describes.

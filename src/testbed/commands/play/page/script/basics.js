@@ -8,6 +8,7 @@
  * @property {number} nodes
  * @property {string} workload
  * @property {number} latency
+ * @property {boolean} isWarm
  * @property {number} nextValue A value that the story has not used.
  * @property {{at: number, kind: 'lose' | 'kill' | 'cut' | 'end' | 'other', link?: number[]}[]} steps
  *   Only `lose ... either` has a `link`.

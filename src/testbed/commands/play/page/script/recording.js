@@ -206,6 +206,10 @@ const addSnapshot = (at, {node, values}) => {
 const linksOf = topology =>
   new Set(Object.entries(topology).flatMap(([node, others]) => others.map(other => linkId(indexOf(node), indexOf(other)))));
 
+/** @type {(event: any) => boolean} Whether an event is about a message between a user's nodes during their setup. */
+const isSentAtInit = ({id, message}) => run.zero === Infinity && !story.isWarm && !isHubcast &&
+  (message ? [message.src, message.dest].every(name => /^n\d+$/.test(name)) : run.byId.has(id));
+
 /** @type {(lines: any[]) => void} */
 const addLines = lines => {
   for (const event of lines) {
@@ -214,7 +218,7 @@ const addLines = lines => {
     if (!run.topology && run.workload === 'broadcast' && event.message?.body.type === 'topology' && event.message.src.startsWith('c'))
       run.topology = linksOf(event.message.body.topology);
     if (event.event === 'begin') run.zero = event.t / 1000;
-    const at = Math.round(event.t - run.zero * 1000) / 1000;
+    const at = isSentAtInit(event) ? 0 : Math.round(event.t - run.zero * 1000) / 1000;
     // A warm cluster gets its first values before the story begins.
     if (!(at >= 0) && event.event !== 'values') continue;
     const known = run.byId.get(event.id);

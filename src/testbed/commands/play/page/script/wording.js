@@ -92,7 +92,12 @@ const describeNumbers = ({type, offset, ack}, payload) => {
 };
 
 /** @type {(sentence: string, message: Message) => string} */
-const withNumbers = (sentence, {numbers}) => (numbers ? `${sentence}: ${numbers}` : sentence);
+const withNumbers = (sentence, {numbers, body}) => (numbers ? `${sentence}: ${numbers}${describeExtras(body)}` : sentence);
+
+/** @type {(body: any) => string} The fields that a learner has added to the star's delta. */
+const describeExtras = body => Object.entries(isStarDelta(body) ? body : {})
+  .filter(([name]) => !['type', 'offset', 'values', 'ack'].includes(name))
+  .map(([name, value]) => `, ${asText(name)}=${asText(value)}`).join('');
 
 /** @type {(message: Message) => string} */
 const describeSending = message => {
