@@ -16,7 +16,10 @@ use text::Text;
 /// The calls of cargo that build `profile` and run a command line.
 fn expected_calls(profile: &str, line: &str) -> Vec<String> {
     let options = format!("--quiet --target-dir target --profile {profile}");
-    let lines = "-Cdebuginfo=line-tables-only -Cstrip=none -Cforce-unwind-tables";
+    let mut lines = "-Cdebuginfo=line-tables-only -Cstrip=none -Cforce-unwind-tables".to_owned();
+    if line != "bench" {
+        lines += " -Cdebug-assertions -Coverflow-checks";
+    }
     let plain = "--remap-path-prefix=src/testbed/nodes/built_in/../../..=src";
     let mut calls = vec![
         format!("build {options} --bin hubcast --bin flood --bin testbed"),

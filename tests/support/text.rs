@@ -8,6 +8,14 @@ pub trait Text: AsRef<str> {
         Vec::from_iter(self.as_ref().split_whitespace()).join(" ")
     }
 
+    /// A command's stderr after its first line, which must say whose node runs.
+    #[track_caller]
+    fn after_note(&self) -> String {
+        let (note, rest) = self.as_ref().split_once('\n').unwrap_or_default();
+        note.assert_contains("--bin");
+        rest.into()
+    }
+
     #[track_caller]
     fn assert_contains(&self, part: &str) {
         let text = self.as_ref();

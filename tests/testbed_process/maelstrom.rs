@@ -452,7 +452,10 @@ fn logging_options_work_on_maelstrom() {
 echo 'INFO [12:00] n0 stdout - maelstrom.net :send #maelstrom.net.message.Message{:src "n0"}'"#;
     let args = "efficient --log-stderr --log-net-send";
     let stderr = run_on_stub(0, "jvm-logs", args, &format!("{log}{MAELSTROM}")).stderr;
-    assert_eq!(stderr, "n0: hello\nnet: send {\"src\":\"n0\"}\n");
+    assert_eq!(
+        stderr.after_note(),
+        "n0: hello\nnet: send {\"src\":\"n0\"}\n"
+    );
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! `--bin FILE.rs`, and the star's project that `examples` writes.
 
+use std::collections::BTreeSet;
+
 use crate::*;
 
 const TIMER: &str = "link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
@@ -70,6 +72,80 @@ fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
 }
 
 #[test]
+fn a_simulated_star_has_its_own_random_numbers_and_a_date() {
+    let home = Home::new("random");
+    let draw = r#"
+        assert!(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() > 1_700_000_000);
+        eprintln!("{}", std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0));"#;
+    home.edit("src/star.rs", START, &format!("{START} {draw}"));
+
+    let [first, again, other] = [1, 1, 2].map(|seed| {
+        let run = "crash --virtual --node-count 2 --rate 5 --nemesis kill --nemesis-kind all";
+        output(home.command(&format!("{run} --seed {seed} --bin src/star.rs")));
+        home.shell("cat store/latest/node-logs/*.log").stdout
+    });
+    assert_eq!(first, again);
+
+    let both = first + &other;
+    let numbers = BTreeSet::<u64>::from_iter(both.lines().map(|it| it.parse().unwrap()));
+    assert!(numbers.len() > 4, "the nodes should have restarted");
+    assert_eq!(numbers.len(), both.lines().count());
+}
+
+#[test]
+fn the_transcript_has_messages_at_init_and_extra_fields() {
+    let home = Home::new("additions");
+    let greet = r#"for link in &mut self.links { link.ack_at = Some(now); } "init_ok" }"#;
+    home.edit("src/star.rs", "\"init_ok\"\n            }", greet);
+    home.edit("src/star.rs", "; 3] = [", r#"; 4] = [("run", &77),"#);
+
+    // Every file has the execute bit on many shared folders.
+    home.shell("chmod +x src/star.rs; printf 'nodes 2\\n500 end' >a.story");
+    let stdout = home.run(0, "trace a.story --bin src/star.rs").stdout;
+    assert_eq!(stdout.matches(" sends ").count(), 2, "{stdout}");
+    assert_eq!(stdout.matches("run=77").count(), 4, "{stdout}");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_star_has_assertions_and_overflow_checks_on_either_clock() {
+    for bug in ["debug_assert!(star.is_hub);", "dbg!(star.links.len() - 1);"] {
+        let home = Home::new("checks");
+        home.edit("src/star.rs", START, &format!("{START} {bug}"));
+        for clock in ["", "--virtual"] {
+            let args = format!("efficient --node-count 1 {SHORT} {clock} --bin src/star.rs");
+            home.run(1, &args).stderr.assert_contains("panic");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_star_that_has_learnt_another_workload_runs_it() {
+    let home = Home::new("counter");
+    home.edit(
+        "src/star.rs",
+        r#""topology" => "topology_ok""#,
+        r#""add" => "add_ok""#,
+    );
+    home.edit(
+        "src/star.rs",
+        r#"("messages", &values)"#,
+        r#"("value", &7)"#,
+    );
+    home.shell("printf 'nodes 1\\nexpect all\\n0 add n0 7\\n500 end' >a.story");
+    home.run(0, "trace a.story --bin src/star.rs");
+}
+
+#[test]
+fn a_missing_source_is_missing_whatever_the_options() {
+    for args in ["partition --virtual", "challenges --virtual", "torture"] {
+        let stderr = run(2, "no-source", &format!("{args} --bin gone.rs")).stderr;
+        stderr.assert_contains_all(&["gone.rs", "No such file"]);
+    }
+}
+
+#[test]
 fn a_source_that_cannot_be_compiled_is_a_usage_error() {
     let home = Home::new("errors");
     let mut without_rustc = home.command("trace --bin src/star.rs");
@@ -79,7 +155,7 @@ fn a_source_that_cannot_be_compiled_is_a_usage_error() {
     home.edit("src/star/json.rs", "pub fn parse(", "pub parse(");
     for command in ["trace", "play", "challenges", "torture", "test -w echo"] {
         let stderr = home.run(2, &format!("{command} --bin src/star.rs")).stderr;
-        stderr.assert_contains("--> src/star/json.rs:");
+        stderr.assert_contains_all(&["--> src/star/json.rs:", "cargo build"]);
     }
     assert!(!home.0.join("store").exists());
 }

@@ -60,11 +60,6 @@ fn suggests_a_fix_when_a_program_fails_to_start() {
     error(2, "main.go").assert_contains(go_build);
     error(1, "executable.go").assert_contains(go_build);
     error(2, "main.rs").assert_contains("cannot compile ");
-    fs::create_dir_all(programs.join("src")).unwrap();
-    for name in ["Cargo.toml", "src/main.rs"] {
-        fs::write(programs.join(name), "[dependencies]\n").unwrap();
-    }
-    error(2, "src/main.rs").assert_contains("`cargo build --release`");
     error(2, "Main.java").assert_contains("`javac` and pass a script that starts it");
     error(2, "script.rs").assert_contains("run chmod +x on it");
     error(1, "no-interpreter").assert_contains("; the interpreter in its #! line does not exist");

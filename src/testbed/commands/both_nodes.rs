@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use super::child::{Assignment, Child, Summary, merge_screens, notes_width};
-use super::{check_for_signal, job, open_run_dir, print};
+use super::{check_for_signal, job, note_whose_node, open_run_dir, print};
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
 use crate::report::summary::{Layout, settings};
@@ -37,6 +37,7 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
 
     job::check_node(options)?;
     job::check_node(&options_for_star(options))?;
+    note_whose_node(Some(&Program::built_in_star()));
 
     let layout = Layout::for_stdout(options);
     print(&settings::headline_for_both_nodes(options, layout));

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::story_ending::Ending;
 use super::{check_for_signal, print, print_error, programs_on_path};
-use super::{comparison, is_interactive, maelstrom, note_installed, open_run_dir};
+use super::{comparison, is_interactive, maelstrom, note_whose_node, open_run_dir};
 use crate::explain::ExplainedRun;
 use crate::nodes::processes::{Logging, Processes, build_hint};
 use crate::nodes::program::{Program, is_executable};
@@ -86,6 +86,7 @@ fn print_argument_notes(options: &Options) {
 fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     // Reject a bad path to the node program before creating a directory.
     let program = check_node(options)?;
+    note_whose_node(options.nodes.bin.as_ref());
 
     let layout = Layout::for_stdout(options);
     print(&settings::headline(options, layout));
@@ -587,8 +588,6 @@ pub fn check_node(options: &Options) -> Result<Option<PathBuf>, Failure> {
         }
         None
     };
-
-    bin.inspect(|bin| note_installed(bin));
     Ok(executable)
 }
 

@@ -47,14 +47,19 @@ use crate::support::terminal::{clear_progress, is_interactive};
 use crate::support::words::join;
 pub use stderr::print_error;
 
-/// Says once that this command runs the installed `program`, which has none of the user's edits.
-fn note_installed(program: &Program) {
+/// Says once whose node runs, if the user may take it for their own: the full node (`None`), or an
+/// installed `program`, which has none of their edits.
+fn note_whose_node(program: Option<&Program>) {
     static NOTE: Once = Once::new();
-    if program.is_installed() && !caller::is_run_sh() {
-        let name = program.file_name().unwrap_or_default().display();
-        let note = format!("this runs the installed {name}; for yours, pass --bin src/{name}.rs");
-        NOTE.call_once(|| print_error(&note));
-    }
+    let note = match program {
+        None => "this runs the full node; pass --bin star, or --bin PATH for your own",
+        Some(program) if !program.is_installed() || caller::is_run_sh() => return,
+        Some(star) if star.is_star() => {
+            "this runs the installed star; for yours, pass --bin src/star.rs"
+        }
+        Some(_) => "this runs the installed flood; for your own node, pass --bin PATH",
+    };
+    NOTE.call_once(|| print_error(note));
 }
 
 /// ` --bin PATH` and any ` -- ARGS`, quoted for a shell; empty if there is no program. It must end

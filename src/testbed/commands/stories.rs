@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::job;
+use super::{job, note_whose_node};
 use crate::explain::ExplainedRun;
 use crate::explain::causes;
 use crate::explain::transcript;
@@ -47,8 +47,8 @@ pub fn read_story(path: &Path) -> Result<Story, String> {
         .map_err(|bad| format!("{}, {bad}; see trace --help", path.display()))
 }
 
-/// The options for running `story` on `program` in `dir`. hubcast (`None`) and the built-in
-/// programs `flood` and `star` are simulated in memory. Any other program runs as real processes.
+/// The options for running `story` on `program` in `dir`. The nodes are real processes unless they
+/// [can run in memory](is_in_memory).
 ///
 /// # Errors
 ///
@@ -59,7 +59,7 @@ pub fn story_options(
     dir: &Path,
 ) -> Result<Options, String> {
     if let Some(program) = program
-        && program.is_built_in()
+        && program.is_installed()
         && story.subject() != Subject::Broadcast
     {
         let (program, workload) = (program.display(), story.workload.name());
@@ -85,7 +85,7 @@ pub fn story_options(
     options.load.time_limit = options.load.time_limit.max(start) + Duration::from_millis(1);
     options.load.quiet = quiet_period(story, program);
 
-    options.virtual_time = is_in_memory(program);
+    options.virtual_time = is_in_memory(story, program);
     options.nodes.bin = program.cloned();
     options.nodes.args = hubcast_args(story, program, dir);
     if let Some(program) = program {
@@ -95,15 +95,17 @@ pub fn story_options(
     Ok(options)
 }
 
-/// Checks that `program` can run `story`. Call this before opening a run's directory, which may
-/// delete earlier runs.
+/// Checks that `program` can run `story`, and says whose node it is. Call this before opening a
+/// run's directory, which may delete earlier runs.
 ///
 /// # Errors
 ///
 /// [`Failure`] if there is no such program, or it lacks the story's workload.
 pub fn check_program(story: &Story, program: Option<&Program>) -> Result<(), Failure> {
     let options = story_options(story, program, Path::new("")).map_err(Failure::usage)?;
-    job::check_node(&options).map(drop)
+    job::check_node(&options)?;
+    note_whose_node(program);
+    Ok(())
 }
 
 /// How long the nodes keep running after a story's last step.
@@ -111,16 +113,16 @@ fn quiet_period(story: &Story, program: Option<&Program>) -> Duration {
     let has_end = matches!(story.actions.last(), Some((_, Action::End)));
     if has_end {
         Duration::ZERO
-    } else if is_in_memory(program) {
+    } else if is_in_memory(story, program) {
         transcript::MAX_REST
     } else {
         SETTLE_TIME
     }
 }
 
-/// Whether this program's nodes can run in memory.
-pub fn is_in_memory(program: Option<&Program>) -> bool {
-    program.is_none_or(Program::is_built_in)
+/// Whether a story can run in memory: on the full node, or for broadcast on `flood` or a star.
+pub fn is_in_memory(story: &Story, program: Option<&Program>) -> bool {
+    program.is_none_or(|it| it.is_built_in() && story.subject() == Subject::Broadcast)
 }
 
 /// Converts a story's settings to hubcast's arguments. Other programs would not understand them.

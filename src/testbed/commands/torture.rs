@@ -109,7 +109,10 @@ impl Torture {
 pub fn main(test: &Torture) -> Result<bool, Failure> {
     match (&test.bin, &test.random_option) {
         (None, _) if test.verbose => Err(Failure::usage("torture takes --verbose only with --bin")),
-        (None, _) => Ok(run_random_plans(test)),
+        (None, _) => {
+            super::note_whose_node(None);
+            Ok(run_random_plans(test))
+        }
         (Some(program), None) => node::main(program, test.workload, test.verbose),
         (Some(_), Some(option)) => Err(Failure::usage(format!(
             "torture --bin plays fixed stories, so it takes no {option}"

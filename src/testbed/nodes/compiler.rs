@@ -5,7 +5,7 @@
 
 use std::env;
 use std::ffi::OsString;
-use std::fs::{self, DirBuilder};
+use std::fs::DirBuilder;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, RandomState};
 use std::io::{self, Write};
 use std::os::unix::fs::DirBuilderExt;
@@ -31,8 +31,18 @@ pub enum Product {
     Object,
     /// An optimised program.
     Executable,
-    /// A stepper around the star.
+    /// An optimised star, with assertions and overflow checks.
+    Star,
+    /// A stepper around the star, with the same checks.
     Stepper,
+}
+
+/// How a call of rustc ended.
+enum Build {
+    Done,
+    /// Its errors have gone to stderr.
+    Failed,
+    PrivateMain,
 }
 
 /// Compiles `source`, unless this command has done so already. Returns the path of the `product`.
@@ -52,30 +62,40 @@ pub fn compile(source: &Path, product: Product) -> Result<PathBuf, Failure> {
     rustc.arg("-o").arg(&output).arg("--");
 
     let name = source.display();
-    let problem = match product {
+    let result = match product {
         Product::Stepper => compile_stepper(rustc, source),
-        Product::Object | Product::Executable => compile_alone(rustc, source),
+        Product::Object | Product::Executable | Product::Star => compile_alone(rustc, source),
     };
-    let problem = problem.unwrap_or_else(|error| {
-        Some(format!(
+    let how = match product {
+        Product::Stepper => "as a module of the simulator",
+        Product::Object | Product::Executable | Product::Star => "on its own",
+    };
+
+    Err(Failure::usage(match result {
+        Ok(Build::Done) => return Ok(output),
+        Ok(Build::PrivateMain) => {
+            format!("cannot simulate {name}: declare its `main` as `pub fn main`")
+        }
+        Ok(Build::Failed) => format!(
+            "cannot compile {name} {how}, with `rustc --edition 2024` and no crates; an executable \
+             from `cargo build` works too, without --virtual"
+        ),
+        Err(error) => format!(
             "cannot start rustc to compile {name}: {error}; install Rust from https://rustup.rs, \
              or pass an executable to --bin"
-        ))
-    });
-    problem.map_or(Ok(output), |text| Err(Failure::usage(text)))
+        ),
+    }))
 }
 
 /// The optimisation and the checks match those that `run.sh` gives the star.
 fn prepare_rustc(product: Product) -> Command {
     let mut rustc = Command::new("rustc");
-    rustc.args([
-        "--edition=2024",
-        "--crate-name=node",
-        "-Cdebug-assertions=no",
-    ]);
+    rustc.args(["--edition=2024", "--crate-name=node"]);
     match product {
         Product::Object => rustc.arg("--emit=obj"),
         Product::Executable => rustc.args(["--cap-lints=allow", "-Copt-level=2"]),
+        // Overflow checks come with the assertions, and both are on unless rustc optimises.
+        Product::Star => rustc.args(["--cap-lints=allow", "-Copt-level=2", "-Cdebug-assertions"]),
         Product::Stepper => rustc.arg("--cap-lints=allow"),
     };
 
@@ -90,23 +110,16 @@ fn prepare_rustc(product: Product) -> Command {
     rustc
 }
 
-/// Returns what the user should do, if it fails.
-fn compile_alone(mut rustc: Command, source: &Path) -> io::Result<Option<String>> {
-    if rustc.arg(source).stdin(Stdio::null()).status()?.success() {
-        return Ok(None);
-    }
-
-    let mut text = format!("cannot compile {}", source.display());
-    let read_manifest = |dir: &Path| fs::read_to_string(dir.join("Cargo.toml")).ok();
-    let manifest = source.ancestors().find_map(read_manifest);
-    if manifest.is_some_and(|manifest| manifest.contains("[dependencies")) {
-        text += "; if it needs crates, run `cargo build --release` and pass the binary to --bin";
-    }
-    Ok(Some(text))
+fn compile_alone(mut rustc: Command, source: &Path) -> io::Result<Build> {
+    let status = rustc.arg(source).stdin(Stdio::null()).status()?;
+    Ok(if status.success() {
+        Build::Done
+    } else {
+        Build::Failed
+    })
 }
 
-/// Returns what the user should do, if it fails. The star itself is known to compile.
-fn compile_stepper(mut rustc: Command, star: &Path) -> io::Result<Option<String>> {
+fn compile_stepper(mut rustc: Command, star: &Path) -> io::Result<Build> {
     // For a program on stdin, paths are relative to the current directory, as the user's is.
     rustc.arg("-").stdin(Stdio::piped()).stderr(Stdio::piped());
     let mut rustc = rustc.spawn()?;
@@ -116,20 +129,14 @@ fn compile_stepper(mut rustc: Command, star: &Path) -> io::Result<Option<String>
     }
     let ended = rustc.wait_with_output()?;
     if ended.status.success() {
-        return Ok(None);
+        return Ok(Build::Done);
     }
 
-    let errors = String::from_utf8_lossy(&ended.stderr);
-    let advice = if errors.contains("`main` is private") {
-        "declare its `main` as `pub fn main`"
-    } else {
-        let _ = io::stderr().write_all(errors.as_bytes());
-        "it must also compile as a module, so write `super::` for `crate::`"
-    };
-    Ok(Some(format!(
-        "cannot simulate {}: {advice}",
-        star.display()
-    )))
+    let _ = io::stderr().write_all(&ended.stderr);
+    if String::from_utf8_lossy(&ended.stderr).contains("`main` is private") {
+        return Ok(Build::PrivateMain);
+    }
+    Ok(Build::Failed)
 }
 
 /// The directory of the builds. It is created on first use.

@@ -14,7 +14,7 @@ use hubcast::config::UsageError;
 use super::built_in;
 use super::compiler::{Product, compile};
 use crate::support::args::caller;
-use crate::support::failure::Failure;
+use crate::support::failure::{Failure, describe_path};
 
 /// The permission bits that let a file's owner, its group or others execute it.
 const EXECUTE_BITS: u32 = 0o111;
@@ -49,9 +49,18 @@ impl Program {
     ///
     /// # Errors
     ///
-    /// [`UsageError`] if it cannot be compiled.
+    /// [`UsageError`] if it is missing or cannot be compiled.
     pub fn identify(typed: &str) -> Result<Program, UsageError> {
         let mut program = Program::resolve(typed);
+        if has_rust_extension(&program)
+            && let Err(error) = program.metadata()
+        {
+            let location = describe_path(&program);
+            return Err(UsageError(format!(
+                "no node program at {location}: {error}"
+            )));
+        }
+
         if program.is_source {
             let object = compile(&program, Product::Object).map_err(|it| UsageError(it.text))?;
             if contains(&object, &hubcast::SIGNATURE) {
@@ -130,7 +139,9 @@ impl Program {
     ///
     /// [`Failure`] if a source cannot be compiled, or the testbed cannot find itself.
     pub fn executable(&self) -> Result<PathBuf, Failure> {
-        if self.is_source {
+        if self.is_source && self.is_star() {
+            compile(self, Product::Star)
+        } else if self.is_source {
             compile(self, Product::Executable)
         } else if self.is_built_in() {
             caller::own_program(self.file_name().unwrap_or_default())
@@ -166,12 +177,19 @@ pub fn is_executable(file: &fs::Metadata) -> bool {
     file.permissions().mode() & EXECUTE_BITS != 0
 }
 
-/// Whether a file is Rust to compile, and neither executable nor a script that is meant to be.
-fn is_source(path: &Path) -> bool {
-    let is_plain_file = |file: fs::Metadata| file.is_file() && !is_executable(&file);
-    path.extension().is_some_and(|end| end == "rs")
-        && path.metadata().is_ok_and(is_plain_file)
-        && !fs::read(path).is_ok_and(|text| text.starts_with(b"#!/"))
+fn has_rust_extension(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|end| end.eq_ignore_ascii_case("rs"))
+}
+
+/// Whether a file is Rust to compile, and neither a script nor a binary. The execute bit alone says
+/// nothing, because every file has it on many shared folders.
+pub fn is_source(path: &Path) -> bool {
+    let is_program = |bytes: Vec<u8>| {
+        let is_binary = bytes.contains(&0) && path.metadata().is_ok_and(|it| is_executable(&it));
+        is_binary || bytes.starts_with(b"#!/") || bytes.starts_with(b"#! /")
+    };
+    has_rust_extension(path) && path.is_file() && !fs::read(path).is_ok_and(is_program)
 }
 
 /// Whether the user has `typed` a documented name of a built-in node, and has nothing else there.

@@ -62,7 +62,7 @@ type Started = Result<Box<dyn Node>, Failure>;
 pub struct SansIoHost {
     now: Instant,
     /// Creates the node with this index.
-    start: Box<dyn Fn(usize) -> Started>,
+    start: Box<dyn FnMut(usize) -> Started>,
     /// The nodes; `None` for a node that is down.
     nodes: Vec<Option<Box<dyn Node>>>,
     /// Pending output, as (node, line) pairs.
@@ -85,7 +85,7 @@ impl SansIoHost {
     /// The first [`Failure`] of `start`.
     pub fn try_new(
         nodes: usize,
-        start: impl Fn(usize) -> Started + 'static,
+        mut start: impl FnMut(usize) -> Started + 'static,
     ) -> Result<SansIoHost, Failure> {
         let nodes = (0..nodes).map(|node| start(node).map(Some));
         Ok(SansIoHost {

@@ -91,6 +91,7 @@ pub fn run_virtual(
             star.stepper()?,
             options.node_ids(),
             options.program_args(),
+            options.seed,
             dir,
         )?),
         _ => None,

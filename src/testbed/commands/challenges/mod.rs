@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::child::{Assignment, Summary};
 use super::{job, maelstrom, open_run_dir, print};
-use crate::nodes::program::Program;
+use crate::nodes::program::{Program, is_source};
 use crate::run::options::DEFAULT_SEED;
 use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::{Failure, describe_path};
@@ -113,7 +113,7 @@ impl Challenges {
             .filter(|path| path.file_stem().is_some_and(|stem| stem == id))
             .collect();
         paths.sort();
-        let is_program = |path: &PathBuf| job::check_executable(path).is_ok();
+        let is_program = |path: &PathBuf| job::check_executable(path).is_ok() && !is_source(path);
         if paths.iter().any(is_program) {
             paths.retain(is_program);
         } else {
@@ -190,6 +190,7 @@ impl Challenges {
             }
             job::check_node(&options)?;
         }
+        super::note_whose_node(self.bin.as_ref());
         Ok(report)
     }
 

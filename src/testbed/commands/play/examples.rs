@@ -95,7 +95,7 @@ const FOR_LOG: &[(&str, &str)] = &[
 pub fn as_json(program: Option<&Program>, workload: Name) -> String {
     let (setting, examples) = match (program.map(|program| program.kind), workload) {
         (None | Some(Kind::Hubcast), _) => ("", FOR_HUBCAST),
-        (Some(Kind::Star), _) => ("", &[FOR_STAR, FOR_BROADCAST].concat()[..]),
+        (Some(Kind::Star), Name::Broadcast) => ("", &[FOR_STAR, FOR_BROADCAST].concat()[..]),
         (_, Name::Broadcast) => ("", FOR_BROADCAST),
         (_, Name::GCounter) => ("", FOR_COUNTER),
         // Without this setting, a story that only increments is treated as `g-counter`.

@@ -84,9 +84,10 @@ impl Live {
     /// story.
     pub fn step(&self, step: &str, text: &str) -> Result<String, String> {
         if let Some(id) = parse_lose_step(step) {
+            let text =
+                story::add_loss(text, &self.read_sent(), id).ok_or(story::NO_SUCH_MESSAGE)?;
             self.submit(InteractiveStep::Lose(id))?;
-            return story::add_loss(text, &self.read_sent(), id)
-                .ok_or("there is no such message".into());
+            return Ok(text);
         }
         let text = story::truncate(text, MAX_TIME);
         let actions = parse_story(&text)?.actions;
@@ -295,6 +296,7 @@ impl Live {
     /// The options for running `story`, with enough time and clients for the user's own steps.
     fn create_options(&self, story: &str, program: &Program) -> Result<Options, String> {
         let mut options = story_options(&parse_story(story)?, Some(program), &self.dir)?;
+        options.virtual_time = false;
         options.load.time_limit = MAX_TIME;
 
         // The extra client does the reads for "why?".

@@ -55,9 +55,9 @@ pub use source::Source;
 /// The initial story of a session.
 const NEW_STORY: &str = "nodes 5\n";
 
-/// The initial story for processes. Latency is as high as it can be while a round trip still fits
+/// What processes add to that. Their latency is as high as it can be while a round trip still fits
 /// within the usual one-second timeout.
-const NEW_LIVE_STORY: &str = "nodes 5\nlatency 400\n";
+const LIVE_LATENCY: &str = "latency 400\n";
 
 /// Options for `play`.
 #[derive(Clone, Debug, Default)]
@@ -92,8 +92,10 @@ impl Play {
     }
 
     /// The program to start as real processes; `None` if the nodes run in memory.
-    fn process_program(&self) -> Option<&Program> {
-        self.bin.as_ref().filter(|it| !is_in_memory(Some(it)))
+    fn process_program(&self, story: &Story) -> Option<&Program> {
+        self.bin
+            .as_ref()
+            .filter(|it| !is_in_memory(story, Some(it)))
     }
 
     /// The text of the story that the session begins with.
@@ -102,14 +104,15 @@ impl Play {
             return Ok(read_story(file).map_err(Failure::usage)?.text);
         }
 
-        let settings = match self.process_program() {
-            Some(_) => NEW_LIVE_STORY,
-            None => NEW_STORY,
+        let mut text = match &self.workload {
+            Some(name) => format!("workload {name}\n{NEW_STORY}"),
+            None => NEW_STORY.into(),
         };
-        Ok(match &self.workload {
-            Some(name) => format!("workload {name}\n{settings}"),
-            None => settings.into(),
-        })
+        let story = parse_story(&text).map_err(Failure::usage)?;
+        if self.process_program(&story).is_some() {
+            text += LIVE_LATENCY;
+        }
+        Ok(text)
     }
 }
 
@@ -128,7 +131,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         Failure::new(format!("cannot listen on port {}: {error}", options.port))
     })?;
 
-    if let Some(program) = options.process_program() {
+    if let Some(program) = options.process_program(&story) {
         // This thread drives the processes, and the server's threads send it the user's steps.
         let dir = open_run_dir("play", "play")?;
         let (live, steps) = Live::new(&dir.path);
@@ -290,7 +293,7 @@ impl Site {
             }
         };
         let story = story::add_loss(&story, &sent, id);
-        self.restart(&story.ok_or("there is no such message")?)
+        self.restart(&story.ok_or(story::NO_SUCH_MESSAGE)?)
     }
 
     /// Runs a story from its beginning.

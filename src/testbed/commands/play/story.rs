@@ -13,6 +13,9 @@ const GROUP_GAP: Duration = Duration::from_millis(40);
 /// How far ahead of a message its `lose` step may be placed.
 const MAX_LEAD: Duration = Duration::from_millis(300);
 
+/// The error for a message that [`read_sent`] lacks.
+pub const NO_SUCH_MESSAGE: &str = "there is no such message, or it was sent before the story began";
+
 /// A message between two nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Sent {
@@ -133,9 +136,9 @@ fn insert(story: &str, line: &str, is_later: impl Fn(u64) -> bool) -> String {
     lines.join("\n") + "\n"
 }
 
-/// The messages between nodes in a recording.
+/// The messages between nodes in a recording, from when a step can drop them.
 pub fn read_sent(run: &Recorded<'_>) -> Vec<Sent> {
-    run.messages
+    run.messages_after(run.began)
         .iter()
         .filter_map(|message| {
             let (src, dest) = message.link()?;

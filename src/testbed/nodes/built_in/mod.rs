@@ -15,6 +15,7 @@ use hubcast::time::Instant;
 use super::file_limit;
 use super::sans_io::{Node, SansIoHost};
 use crate::support::failure::Failure;
+use crate::support::rng::Rng;
 use flood::Flood;
 use process::Stepper;
 pub use process::{installed_stepper, read_star_project};
@@ -46,10 +47,11 @@ pub fn stepper_around(star: &Path) -> String {
 /// [`Failure`] if the stepper cannot be started, or too few files may be open.
 pub fn check_stars(stepper: &Path, nodes: usize) -> Result<(), Failure> {
     file_limit::check_room_for(nodes)?;
-    Stepper::start(stepper, &[], None).map(drop)
+    Stepper::start(stepper, &[], 0, None).map(drop)
 }
 
 /// Returns a cluster of stars with these `names` and `args`. Their logs go to `dir`, if given.
+/// Each process that starts gets random bytes of its own, which follow from `seed`.
 ///
 /// # Errors
 ///
@@ -58,11 +60,14 @@ pub fn start_stars(
     stepper: PathBuf,
     names: Vec<String>,
     args: Vec<String>,
+    seed: u64,
     dir: Option<&Path>,
 ) -> Result<SansIoHost, Failure> {
     let dir = dir.map(Path::to_owned);
+    let mut seeds = Rng::new(seed, "stars");
     SansIoHost::try_new(names.len(), move |node| {
-        let star = SteppedStar::start(&stepper, &names[node], &args, dir.as_deref())?;
+        let stepper = Stepper::start(&stepper, &args, seeds.below(u64::MAX), dir.as_deref())?;
+        let star = SteppedStar::new(stepper, &names[node], dir.as_deref())?;
         Ok(Box::new(star))
     })
 }

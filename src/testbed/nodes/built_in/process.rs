@@ -117,12 +117,18 @@ pub struct Stepper {
 }
 
 impl Stepper {
-    /// Starts the stepper at `path`. Its star gets `args`, and works in `dir`.
+    /// Starts the stepper at `path`. Its star gets `args` and random bytes from `seed`, and works in
+    /// `dir`.
     ///
     /// # Errors
     ///
     /// A usage [`Failure`] if the program is missing, is of another version or cannot run here.
-    pub fn start(path: &Path, args: &[String], dir: Option<&Path>) -> Result<Stepper, Failure> {
+    pub fn start(
+        path: &Path,
+        args: &[String],
+        seed: u64,
+        dir: Option<&Path>,
+    ) -> Result<Stepper, Failure> {
         let refuse = |reason: &str| {
             Failure::usage(format!(
                 "cannot simulate the star: {}: {reason}",
@@ -146,7 +152,11 @@ impl Stepper {
         let _ = BufReader::new(&stepper.channel).read_line(&mut greeting);
         match greeting.strip_prefix("error: ") {
             Some(reason) => Err(refuse(reason.trim_end())),
-            None if greeting == VERSION => Ok(stepper),
+            None if greeting == VERSION => {
+                // If this fails, the process has ended, which its first turn shows.
+                let _ = stepper.channel.write_all(&seed.to_le_bytes());
+                Ok(stepper)
+            }
             None if greeting.is_empty() => Err(refuse(&stepper.describe_early_end())),
             None => Err(refuse(&format!("it is from another version; {REINSTALL}"))),
         }

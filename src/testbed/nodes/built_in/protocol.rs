@@ -2,7 +2,8 @@
 //!
 //! The testbed begins with a line. If that is [`PROJECT`], the stepper writes the path and the text
 //! of each file of the star and its tests, each followed by a zero byte, and exits. If it is
-//! [`VERSION`], the stepper repeats it, or else writes why it cannot run. Then they take turns:
+//! [`VERSION`], the stepper repeats it, or else writes why it cannot run. The testbed then writes
+//! the seed of the star's random bytes, and they take turns:
 //!
 //! | writer | content |
 //! |---|---|
@@ -14,7 +15,7 @@
 use std::io::{self, Read};
 
 /// Change this whenever the protocol changes.
-pub const VERSION: &str = "star-stepper 3\n";
+pub const VERSION: &str = "star-stepper 4\n";
 
 /// Asks for the star's files.
 pub const PROJECT: &str = "project\n";

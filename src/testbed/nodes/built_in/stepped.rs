@@ -42,20 +42,15 @@ pub struct SteppedStar {
 }
 
 impl SteppedStar {
-    /// Starts the node `name` with `args`, in this `stepper`. It keeps a log only if the run has a `dir`.
+    /// The node `name`, in this `stepper`. It keeps a log only if the run has a `dir`.
     ///
     /// # Errors
     ///
-    /// [`Failure`] if the stepper cannot be started, or the log cannot be opened.
-    pub fn start(
-        stepper: &Path,
-        name: &str,
-        args: &[String],
-        dir: Option<&Path>,
-    ) -> Result<SteppedStar, Failure> {
+    /// [`Failure`] if the log cannot be opened.
+    pub fn new(stepper: Stepper, name: &str, dir: Option<&Path>) -> Result<SteppedStar, Failure> {
         let log = dir.map(|dir| NodeLog::open(dir, name)).transpose();
         Ok(SteppedStar {
-            stepper: Stepper::start(stepper, args, dir)?,
+            stepper,
             state: TurnEnd::Asleep(None),
             input: Vec::new(),
             partial: Vec::new(),

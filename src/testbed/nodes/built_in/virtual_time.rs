@@ -7,6 +7,7 @@
 
 use std::collections::VecDeque;
 use std::ffi::{c_int, c_long, c_void};
+use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, Read, Write};
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
@@ -34,6 +35,12 @@ unsafe extern "C" {
 
 /// How often to check that the testbed still exists, in microseconds of real time.
 const WATCH_INTERVAL: c_long = 200_000;
+
+/// What every clock shows when the run begins: 1 January 2026, as Unix time.
+const START: Duration = Duration::from_secs(1_767_225_600);
+
+/// The seed, plus the number of random bytes drawn so far.
+static RANDOM: AtomicU64 = AtomicU64::new(0);
 
 /// The virtual time, in microseconds.
 static NOW: AtomicU64 = AtomicU64::new(0);
@@ -73,6 +80,7 @@ pub fn begin(testbed: &UnixStream) -> io::Result<()> {
         unfed: VecDeque::new(),
     };
     session.testbed.write_all(VERSION.as_bytes())?;
+    RANDOM.store(read_number(testbed)?, Ordering::Relaxed);
     session.begin_turn()?;
     *SESSION.lock().unwrap() = Some(session);
     Ok(())
@@ -161,7 +169,7 @@ fn read_clock() -> Duration {
     if *CLOCK_READER.lock().unwrap().get_or_insert(reader) != reader {
         process::exit(NEEDS_REAL_TIME);
     }
-    Duration::from_micros(NOW.load(Ordering::Relaxed))
+    START + Duration::from_micros(NOW.load(Ordering::Relaxed))
 }
 
 #[unsafe(no_mangle)]
@@ -225,11 +233,15 @@ extern "C" fn clock_nanosleep(_: c_int, _: c_int, time: *const c_void, rest: *mu
     nanosleep(time, rest)
 }
 
-/// std seeds its hashers with this. With constant bytes, a `HashSet` has the same order in each run.
+/// std seeds its hashers with this. The bytes follow from the seed, so a run can be repeated.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getrandom(bytes: *mut u8, length: usize, _flags: c_int) -> isize {
-    // SAFETY: the caller passes room for `length` bytes.
-    unsafe { bytes.write_bytes(1, length) };
+    for index in 0..length {
+        let mut hasher = DefaultHasher::new();
+        hasher.write_u64(RANDOM.fetch_add(1, Ordering::Relaxed));
+        // SAFETY: the caller passes room for `length` bytes.
+        unsafe { bytes.add(index).write(hasher.finish() as u8) };
+    }
     length as isize
 }
 

@@ -32,7 +32,6 @@ pub fn build_hint(program: &Path) -> Option<String> {
     const LAUNCHER: &str = "a script that starts it";
     let (language, tool, result) = match program.extension()?.to_str()? {
         "go" => ("Go", "go build", BINARY),
-        "rs" => ("Rust", "rustc", BINARY),
         "c" => ("C", "cc", BINARY),
         "cc" | "cpp" | "cxx" => ("C++", "c++", BINARY),
         "cs" => ("C#", "dotnet build", BINARY),

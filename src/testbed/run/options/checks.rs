@@ -11,9 +11,9 @@ use crate::workloads::{self, Group};
 const MAX_PROCESSES: usize = 500;
 
 /// The error if `--virtual` is combined with another program or with `--maelstrom`.
-pub const NOT_IN_MEMORY: &str = "--virtual can simulate only hubcast and, for broadcast, flood \
-     or a star's source, as in --bin src/star.rs; leave --virtual out to test an executable or \
-     another source, or to use --maelstrom";
+pub const NOT_IN_MEMORY: &str = "--virtual can simulate only the full node and, for broadcast, \
+     flood or a star's source, as in --bin src/star.rs; leave --virtual out to test an \
+     executable, another source or another workload, or to use --maelstrom";
 
 /// Turns each `--name=value` into two arguments.
 fn split_attached_values(args: &[String]) -> Vec<String> {
