@@ -44,21 +44,27 @@ fn caller() -> &'static Caller {
 
 /// Records how the testbed was invoked, and changes to the directory where the command was typed.
 /// `name` is `argv[0]`.
-pub fn set_caller(name: Option<OsString>) {
-    let program = std::env::var_os("RUN_SH")
-        .or(name)
-        .unwrap_or_default()
-        .to_string_lossy()
-        .into_owned();
+///
+/// # Errors
+///
+/// [`Failure`] if it cannot change to that directory, where the user's paths begin.
+pub fn set_caller(name: Option<OsString>) -> Result<(), Failure> {
+    let program = std::env::var_os("RUN_SH").or(name).unwrap_or_default();
     let here = std::env::current_dir().ok();
-    let has_moved = std::env::var_os("RUN_SH_FROM")
-        .map(PathBuf::from)
-        .filter(|dir| dir.canonicalize().ok() != here)
-        .is_some_and(|dir| std::env::set_current_dir(dir).is_ok());
+    let typed_in = std::env::var_os("RUN_SH_FROM").map(PathBuf::from);
+    let elsewhere = typed_in.filter(|dir| dir.canonicalize().ok() != here);
+
     let _ = CALLER.set(Caller {
-        program,
-        sources: here.filter(|_| has_moved),
+        program: program.to_string_lossy().into_owned(),
+        sources: here.filter(|_| elsewhere.is_some()),
     });
+
+    if let Some(dir) = elsewhere {
+        std::env::set_current_dir(&dir).map_err(|error| {
+            Failure::new(format!("cannot return to {}: {error}", dir.display()))
+        })?;
+    }
+    Ok(())
 }
 
 /// Builds a command that relaunches the testbed exactly as the user invoked it.
