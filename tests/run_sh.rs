@@ -4,6 +4,7 @@ use std::fs::File;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 use std::time::{Duration, UNIX_EPOCH};
 
 #[path = "support/processes.rs"]
@@ -40,7 +41,9 @@ fn expected_calls(profile: &str, line: &str) -> Vec<String> {
 /// Creates a `PATH` directory with every tool the script needs except cargo.
 fn make_tools_dir(name: &str) -> PathBuf {
     let tools = empty_dir(&format!("{name}-tools"));
-    for tool in ["sh", "dirname", "readlink", "find", "touch", "sed", "mkdir"] {
+    for tool in [
+        "sh", "dirname", "readlink", "find", "touch", "sed", "grep", "cat",
+    ] {
         let paths = ["/bin", "/usr/bin"].map(|dir| Path::new(dir).join(tool));
         let found = paths.iter().find(|path| path.exists());
         let found = found.unwrap_or_else(|| panic!("{tool} should be in /bin or /usr/bin"));
@@ -109,10 +112,14 @@ fn run_sh_finds_its_sources_through_two_symbolic_links() {
 fn run_sh_quotes_its_own_name() {
     let link = empty_dir("it's here").join("run.sh");
     symlink(root().join("run.sh"), &link).unwrap();
-    for args in [&["help"][..], &["wrong"], &["mutants", "--wrong"]] {
+    for args in [&["help"][..], &["wrong"]] {
         let printed = output(command("quoted", &link, args)).printed();
         printed.assert_contains(&quote(&link));
     }
+
+    let tree = Tree::with_runner("it's a tree");
+    let stderr = run_command(2, tree.command("mutants --wrong", "")).stderr;
+    stderr.assert_contains_all(&["'--wrong'", &quote(tree.dir.join("run.sh"))]);
 }
 
 #[test]
@@ -153,10 +160,6 @@ fn listing_commands_and_usage_errors_need_no_build() {
     error(&["x"]).assert_contains("unknown command 'x'; ");
     error(&["usage:"]).assert_contains("unknown command 'usage:'");
     error(&["*"]).assert_contains("unknown command '*'");
-    error(&["mutants", "--fast"]).assert_contains("unexpected argument '--fast'");
-    error(&["mutants", "backup", "hubs"]).assert_contains("unexpected argument 'hubs'");
-    error(&["ablation", "--fast"]).assert_contains("unexpected argument '--fast'");
-    error(&["lesson", "links"]).assert_contains("unexpected argument 'links'");
 }
 
 /// A copy of the script, with stand-ins for the sources and nothing built.
@@ -171,7 +174,13 @@ impl Tree {
         let tree = Tree { name, dir };
         for file in [
             "Cargo.toml",
-            "tests/commands.sh",
+            "src/launcher/arguments.sh",
+            "src/launcher/build.sh",
+            "src/launcher/help.sh",
+            "tests/runner/main.rs",
+            "tests/runner/request.rs",
+            "tests/runner/suite.rs",
+            "tests/runner/tally.rs",
             "src/testbed/cli/usage.txt",
             "src/testbed/cli/run-options.txt",
             "src/testbed/cli/development.txt",
@@ -182,6 +191,26 @@ impl Tree {
         }
         write_program(&tree.dir.join("run.sh"), include_str!("../run.sh"));
         tree
+    }
+
+    /// A tree whose test runner is built already.
+    fn with_runner(name: &'static str) -> Tree {
+        static RUNNER: LazyLock<PathBuf> = LazyLock::new(|| {
+            let dir = Tree::new("runner").dir;
+            run_command(2, Command::new(dir.join("run.sh")).args(["lesson", "x"]));
+            dir.join("target/test-runner")
+        });
+
+        let tree = Tree::new(name);
+        tree.touch("target/.keep", 0);
+        std::fs::hard_link(&*RUNNER, tree.dir.join("target/test-runner")).unwrap();
+        tree
+    }
+
+    /// The script with a command line, and the shell line `stub` as cargo.
+    fn command(&self, line: &str, stub: &str) -> Command {
+        let args: Vec<&str> = line.split(' ').collect();
+        command_with_cargo(self.name, &self.dir.join("run.sh"), &args, stub)
     }
 
     /// Creates a file if needed, and dates it `day` days after 1970.
@@ -195,13 +224,9 @@ impl Tree {
 
     /// The calls of cargo for a command line.
     fn calls(&self, line: &str) -> Vec<String> {
-        let args: Vec<&str> = line.split(' ').collect();
-        let mut command = command(self.name, &self.dir.join("run.sh"), &args);
+        let mut command = self.command(line, "echo \"$*\"");
         let stdout = output(command.env_remove("RUN_SH_PROFILE")).stdout;
-        let calls = stdout
-            .lines()
-            .filter_map(|line| line.split(": cargo ").last());
-        calls.map(str::to_owned).collect()
+        stdout.lines().map(str::to_owned).collect()
     }
 
     /// Checks that each command line builds `profile`, runs it, and does nothing else.
@@ -392,8 +417,6 @@ fn the_suite_runs_every_binary_and_ends_with_its_total() {
             "//! ```\n//! ```\n#[test] fn fails() { panic!(\"the cause\") }",
         ),
         ("tests/other.rs", "#[test] fn passes() {}"),
-        ("tests/runner/main.rs", include_str!("runner/main.rs")),
-        ("tests/runner/tally.rs", include_str!("runner/tally.rs")),
     ] {
         tree.touch(file, 0);
         std::fs::write(tree.dir.join(file), text).unwrap();
@@ -404,7 +427,7 @@ fn the_suite_runs_every_binary_and_ends_with_its_total() {
         run_command(status, command).stdout
     };
 
-    let stdout = run(101, "tally");
+    let stdout = run(101, "::tests::");
     stdout.assert_contains("the cause");
     stdout.assert_ends_with("FAILED  small fails\nFAIL: 2 passed, 1 failed, 0 skipped\n");
     run(0, "fails").assert_contains("\nPASS: ");
@@ -423,19 +446,11 @@ fn the_suite_runs_every_binary_and_ends_with_its_total() {
 
 #[test]
 fn test_commands_do_not_start_the_testbed() {
-    let tree = Tree::new("tests");
-    tree.touch("tests/runner/main.rs", 0);
-    tree.touch("target/.keep", 0);
-    write_program(
-        &tree.dir.join("target/test-runner"),
-        "#!/bin/sh\necho \"runner $*\"\n",
-    );
-    assert_eq!(tree.calls("test --lib"), ["runner --profile quick --lib"]);
+    let tree = Tree::with_runner("tests");
     assert_eq!(
-        tree.calls("test --bin testbed"),
-        ["runner --profile quick --bin testbed"]
+        tree.calls("test --bin testbed --no-run"),
+        ["test --profile quick --bin testbed --no-run"]
     );
-    assert_eq!(tree.calls("test --profile dev"), ["runner --profile dev"]);
     assert_eq!(
         tree.calls("test -- --list"),
         ["test --profile quick -- --list"]
@@ -444,35 +459,23 @@ fn test_commands_do_not_start_the_testbed() {
 }
 
 #[test]
-fn only_the_stars_tests_with_harness_options_bypass_cargo() {
-    let tree = Tree::new("star-tests");
-    tree.touch("tests/runner/main.rs", 0);
+fn the_stars_tests_bypass_cargo_and_need_a_match() {
+    let tree = Tree::with_runner("star-tests");
     tree.touch("target/star-tests/.keep", 0);
     let harness =
-        "case $* in *mistyped*) ;; --list*) echo 'one: test' ;; *) echo \"main $*\" ;; esac";
+        "case $* in *mistyped*) ;; *--list) echo 'one: test' ;; *) echo \"main $*\" ;; esac";
     write_script(&tree.dir.join("target/star-tests/main"), harness);
-    write_script(&tree.dir.join("target/test-runner"), "echo runner");
 
-    for (args, last_call) in [
-        ("--test star", "main "),
-        ("json --test=star", "main json"),
-        ("--test star a -- --exact b", "main a --exact b"),
-        ("--test star --release", "runner"),
-        ("--test star --test play", "runner"),
-        ("--test star_trace", "runner"),
-        ("star", "runner"),
-    ] {
-        let calls = tree.calls(&format!("test {args}"));
-        assert_eq!(calls.last().unwrap(), last_call, "for {args}");
-    }
-
-    let args = ["test", "--test", "star", "mistyped"];
-    run_command(101, command(tree.name, &tree.dir.join("run.sh"), &args));
+    assert_eq!(
+        tree.calls("test --test star a"),
+        ["rustc", "rustc", "main a"]
+    );
+    run_command(101, tree.command("test --test star mistyped", ""));
 }
 
 #[test]
 fn test_long_skips_only_tests_that_have_their_own_command() {
-    let stdout = output(command("long", &root().join("run.sh"), &["test-long"])).stdout;
+    let stdout = Tree::with_runner("long").calls("test-long").concat();
     let mut parts = stdout.trim_end().split(" --skip ");
     let call = parts.next().unwrap();
     call.assert_ends_with(" --tests --no-fail-fast -- --ignored");
@@ -497,10 +500,16 @@ fn test_long_skips_only_tests_that_have_their_own_command() {
 
 #[test]
 fn test_long_rejects_a_filter_that_matches_nothing() {
-    let (script, stub) = (root().join("run.sh"), "echo 'link::slow: test'");
-    let command = |args: &[&str]| command_with_cargo("filter", &script, args, stub);
-    run_command(0, command(&["test-long", "link::", "--skip", "x"]));
-    run_command(2, command(&["test-long", "link::", "moved::"]));
+    let (tree, stub) = (Tree::with_runner("filter"), "echo 'link::slow: test'");
+    run_command(0, tree.command("test-long link:: --skip x", stub));
+    run_command(2, tree.command("test-long link:: moved::", stub));
+}
+
+#[test]
+fn the_testbed_fails_if_the_callers_directory_is_gone() {
+    let mut testbed = processes::testbed(&empty_dir("gone"), "trace");
+    let stderr = run_command(1, testbed.env("RUN_SH_FROM", "/no/such/place")).stderr;
+    stderr.assert_contains("/no/such/place");
 }
 
 #[test]

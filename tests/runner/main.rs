@@ -1,195 +1,142 @@
-//! `./run.sh test`: like `cargo test`, but runs the test binaries together and prints their total.
-//!
-//! Cargo runs one binary at a time, and most of ours just wait for processes. So this program asks
-//! cargo to start each binary through a *runner*, which is this program again. The runner only
-//! announces the command and exits. That leaves building and selecting the tests to cargo.
+//! The commands of `run.sh` that run our own tests. It calls this program with its own name, quoted
+//! for messages, followed by its arguments.
 
-use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
-use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
-use std::time::Instant;
+use std::{env, io};
 
+mod request;
+mod suite;
 mod tally;
 
-use tally::Tally;
+use request::Request;
 
-/// The first argument when cargo calls this program as its runner.
-const ANNOUNCE: &str = "--announce";
-
-/// Comes before each word of an announced command. No argument can contain it.
-const SEPARATOR: &str = "\0";
-
-/// How many binaries run at once. More would starve the tests that run on the real clock.
-const WORKERS: usize = 3;
-
-/// The binaries that wait the longest. They start first, so that the others run meanwhile.
-const LONGEST: [&str; 3] = ["testbed_process", "torture", "play"];
-
-/// These options ask for the output that the total would replace.
-const PLAIN_OPTIONS: [&str; 6] = [
-    "--doc",
-    "--format",
-    "--message-format",
-    "--no-capture",
-    "--nocapture",
-    "--show-output",
-];
-
-/// Cargo's exit status for a failed build or test.
+/// The exit status for a usage error, and cargo's for a failed build or test.
+const USAGE: u8 = 2;
 const FAILURE: u8 = 101;
 
+/// The ignored tests that `test-long` leaves to commands of their own.
+const MUTANTS: &str = "every_mutant_is_caught";
+const ABLATION: &str = "measure_the_runs_without_each_mechanism";
+const CHALLENGES: &str = "the_challenges_end_as_the_chapters_show";
+
 fn main() -> io::Result<ExitCode> {
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    let is_plain = |arg: &String| PLAIN_OPTIONS.iter().any(|it| arg.starts_with(it));
-    match args.split_first() {
-        Some((first, command)) if first == ANNOUNCE => announce(command),
-        _ if args.iter().any(is_plain) => run_plainly(&args),
-        _ => run_suite(&args),
+    let args: Vec<String> = env::args().skip(1).collect();
+    match &args[..] {
+        [first, command @ ..] if first == suite::ANNOUNCE => suite::announce(command),
+        [run_sh, command, args @ ..] => match Request::parse(command, args) {
+            Ok(request) => run(request),
+            Err(word) => {
+                eprintln!("run.sh: unexpected argument '{word}'; see {run_sh} help {command}");
+                Ok(USAGE.into())
+            }
+        },
+        _ => Err(io::Error::other("this program is only for run.sh")),
     }
 }
 
-/// Passes a test binary's command line to the process that started cargo.
-fn announce(command: &[String]) -> io::Result<ExitCode> {
-    // Anything outside `deps` is a doctest, which rustdoc deletes as soon as its runner exits.
-    let program = Path::new(&command[0]);
-    if !program.parent().is_some_and(|dir| dir.ends_with("deps")) {
-        return Err(Command::new(program).args(&command[1..]).exec());
-    }
+fn run(request: Request) -> io::Result<ExitCode> {
+    // The lesson's tests call run.sh, which may as well use their build.
+    let mut lesson = ignored_tests("lesson");
+    lesson.env("RUN_SH_PROFILE", "dev");
 
-    println!("{SEPARATOR}{}", command.join(SEPARATOR));
-    Ok(ExitCode::SUCCESS)
+    match request {
+        Request::Suite(args) => suite::run(&args),
+        Request::PlainSuite(args) => suite::run_plainly(&args),
+        Request::NoRun(args) => exec(command("cargo test").args(args)),
+        Request::Star(args) => run_star(&args),
+        Request::Long { args, filters } => run_long(&args, &filters),
+        Request::Mutants(filter) => exec(ignored_tests("mutants").env("MUTANT", filter)),
+        Request::Ablation(filter) => exec(ignored_tests("ablation").env("MUTANT", filter)),
+        Request::Lesson => exec(lesson.args(["--skip", CHALLENGES])),
+        Request::LessonChallenges => exec(lesson.arg(CHALLENGES)),
+        Request::Pages => exec(&mut ignored_tests("page_in_browser")),
+    }
 }
 
-/// Runs the tests that `cargo test ARGS` selects.
-fn run_suite(args: &[String]) -> io::Result<ExitCode> {
-    // This format keeps cargo's progress and errors on stderr, without its list of binaries.
-    let built = Command::new("cargo")
-        .args([
-            "test",
-            "--no-run",
-            "--message-format=json-render-diagnostics",
-        ])
-        .args(args)
-        .stdout(Stdio::null())
-        .status()?;
-    if !built.success() {
-        return Ok(ExitCode::from(FAILURE));
-    }
-
-    let own = std::env::current_exe()?.display().to_string();
-    let own = own.replace('\\', r"\\").replace('"', r#"\""#);
-    let config = format!(r#"target.'cfg(unix)'.runner = ["{own}", "{ANNOUNCE}"]"#);
-    let cargo = Command::new("cargo")
-        .args(["test", "--config", &config])
-        .args(args)
-        .output()?;
-
-    let mut binaries = Vec::new();
-    let mut doctests = String::new();
-    for line in String::from_utf8_lossy(&cargo.stdout).lines() {
-        if let Some(command) = line.strip_prefix(SEPARATOR) {
-            binaries.push(command.split(SEPARATOR).map(String::from).collect());
-        } else {
-            doctests += &format!("{line}\n");
+/// Runs the star's tests with plain rustc. Cargo would first build all of our programs.
+fn run_star(args: &[String]) -> io::Result<ExitCode> {
+    let star = env::current_dir()?.join("target/star-tests/star");
+    for source in [
+        "src/star.rs",
+        "--test tests/star/main.rs --remap-path-prefix tests/star/../../src=src",
+    ] {
+        let mut rustc = command("rustc --edition 2024 --out-dir target/star-tests");
+        rustc
+            .args(source.split(' '))
+            .env("CARGO_BIN_EXE_star", &star);
+        if !rustc.status()?.success() {
+            return Ok(FAILURE.into());
         }
     }
 
-    let stderr = String::from_utf8_lossy(&cargo.stderr);
-    let mut total = Tally::parse("doctests", cargo.status, &doctests, &stderr);
-    if total.has_failures() {
-        print!("{doctests}{stderr}");
-    }
-    total.add(run_binaries(binaries)?);
-
-    print!("\n{}", total.summary());
-    Ok(exit_code(&total))
-}
-
-/// Runs `cargo test ARGS`, and passes its output on.
-fn run_plainly(args: &[String]) -> io::Result<ExitCode> {
-    let (reader, writer) = io::pipe()?;
-    let mut cargo = Command::new("cargo")
-        .arg("test")
-        .args(args)
-        .stdout(writer)
-        .spawn()?;
-
-    let mut stdout = String::new();
-    for line in BufReader::new(reader).split(b'\n') {
-        let line = String::from_utf8_lossy(&line?).into_owned() + "\n";
-        print!("{line}");
-        stdout += &line;
-    }
-
-    let total = Tally::parse("cargo", cargo.wait()?, &stdout, "");
-    if total.is_empty() {
-        eprint!("{}", total.summary());
-    }
-    Ok(exit_code(&total))
-}
-
-/// A run without any test fails, since a mistyped filter would otherwise look like a pass.
-fn exit_code(total: &Tally) -> ExitCode {
-    if total.has_failures() || total.is_empty() {
-        ExitCode::from(FAILURE)
-    } else {
-        ExitCode::SUCCESS
-    }
-}
-
-/// Runs the test binaries, a few at a time.
-fn run_binaries(mut commands: Vec<Vec<String>>) -> io::Result<Tally> {
-    commands.sort_by_key(|command| !LONGEST.contains(&name_of(&command[0])));
-    let next = AtomicUsize::new(0);
-    let work = || -> io::Result<Tally> {
-        let mut tally = Tally::default();
-        while let Some(command) = commands.get(next.fetch_add(1, Ordering::Relaxed)) {
-            tally.add(run_binary(command)?);
+    // The harness passes if a filter matches nothing.
+    let harness = || command("target/star-tests/main");
+    if !request::has_any(args, &["--list", "--help", "-h"]) {
+        let listed = list_tests(harness().args(args))?;
+        if !listed.is_some_and(|it| it.contains(": test")) {
+            eprintln!("No test ran");
+            return Ok(FAILURE.into());
         }
-        Ok(tally)
+    }
+    exec(harness().args(args))
+}
+
+fn run_long(args: &[String], filters: &[String]) -> io::Result<ExitCode> {
+    let cargo = || {
+        let mut cargo = with_threads("cargo", 4);
+        cargo.args("test --target-dir target --tests --no-fail-fast -- --ignored".split(' '));
+        cargo.env("RUN_SH_PROFILE", "dev");
+        cargo
     };
 
-    thread::scope(|scope| {
-        let workers: Vec<_> = (0..WORKERS).map(|_| scope.spawn(work)).collect();
-        let mut total = Tally::default();
-        for worker in workers {
-            total.add(worker.join().expect("a worker should not panic")?);
+    // Cargo passes if a filter matches nothing.
+    if !filters.is_empty() {
+        let Some(listed) = list_tests(&mut cargo())? else {
+            return Ok(FAILURE.into());
+        };
+        if let Some(filter) = filters.iter().find(|filter| !listed.contains(*filter)) {
+            eprintln!("run.sh: no long test matches '{filter}'");
+            return Ok(USAGE.into());
         }
-        Ok(total)
-    })
-}
-
-/// The name of a test binary's target: `play` for `target/debug/deps/play-91e734ea`.
-fn name_of(path: &str) -> &str {
-    let file = path.rsplit('/').next().unwrap_or_default();
-    file.rsplit_once('-').map_or(file, |(name, _hash)| name)
-}
-
-/// Runs one test binary. Prints a line about it, after its output if it fails.
-fn run_binary(command: &[String]) -> io::Result<Tally> {
-    let name = name_of(&command[0]);
-
-    let started = Instant::now();
-    let output = Command::new(&command[0]).args(&command[1..]).output()?;
-    let seconds = started.elapsed().as_secs_f64();
-
-    let stdout = String::from_utf8_lossy(&output.stdout);
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    let tally = Tally::parse(name, output.status, &stdout, &stderr);
-    if tally.has_failures() {
-        let lines: Vec<&str> = stdout.lines().filter(|line| !is_routine(line)).collect();
-        println!("{}\n{stderr}", lines.join("\n"));
     }
-    if !tally.is_empty() {
-        println!("{name:<18}{seconds:5.1} s  {tally}");
-    }
-    Ok(tally)
+
+    let skips = [MUTANTS, ABLATION, CHALLENGES].map(|test| ["--skip", test]);
+    exec(cargo().args(skips.as_flattened()).args(args))
 }
 
-/// Whether a line only says that a test passed or was ignored.
-fn is_routine(line: &str) -> bool {
-    line.starts_with("test ") && (line.ends_with(" ... ok") || line.contains(" ... ignored"))
+/// What a command lists instead of running its tests; `None` if it fails.
+fn list_tests(command: &mut Command) -> io::Result<Option<String>> {
+    let output = command.arg("--list").stderr(Stdio::inherit()).output()?;
+    let listed = String::from_utf8_lossy(&output.stdout).into_owned();
+    Ok(output.status.success().then_some(listed))
+}
+
+fn ignored_tests(target: &str) -> Command {
+    let mut cargo = command("cargo test --quiet --target-dir target --test");
+    cargo.args([target, "--", "--ignored", "--nocapture"]);
+    cargo
+}
+
+/// A command from its words. Tests start `play` and `serve`, which must not open a browser.
+fn command(line: &str) -> Command {
+    let mut words = line.split(' ');
+    let mut command = Command::new(words.next().unwrap_or_default());
+    command.args(words).env_remove("BROWSER");
+    command
+}
+
+/// Like [`command`], for a `program` that runs this many tests at once unless the user has chosen.
+fn with_threads(program: &str, threads: usize) -> Command {
+    let threads = env::var("RUST_TEST_THREADS").unwrap_or(threads.to_string());
+    let mut command = Command::new(program);
+    command
+        .env("RUST_TEST_THREADS", threads)
+        .env_remove("BROWSER");
+    command
+}
+
+/// Replaces this process, so it returns only an error.
+fn exec(command: &mut Command) -> io::Result<ExitCode> {
+    Err(command.exec())
 }

@@ -1,7 +1,8 @@
 //! The text of `help` and `--help`.
 //!
 //! The text lives in plain files, so that `run.sh` can print it without a build. In those files, a
-//! line such as `@ test crash` starts a section that only the named commands show.
+//! line such as `@ test crash` starts a section that only the named commands show. The
+//! program's name stands for `./run.sh`, and the [`PLACEHOLDERS`] depend on where it keeps its runs.
 
 use crate::support::args::caller;
 
@@ -10,6 +11,23 @@ const USAGE: &str = include_str!("usage.txt");
 
 /// The options common to all runs.
 const RUN_OPTIONS: &str = include_str!("run-options.txt");
+
+/// Each placeholder, with its text in a clone (as in `src/launcher/help.sh`) and once installed.
+const PLACEHOLDERS: [(&str, &str, &str); 5] = [
+    (
+        "{which-runs}",
+        "newest first",
+        "including those of the real Maelstrom",
+    ),
+    ("{runs}", "target/runs", "store"),
+    ("{last-run}", "efficient", "latest"),
+    ("{last-trace}", "trace", "trace/latest"),
+    (
+        "{retention}",
+        "",
+        ", which keeps the last ten runs.\nstore/latest links to the newest",
+    ),
+];
 
 /// All command names, except the ones only `run.sh` has.
 pub fn command_names() -> impl Iterator<Item = &'static str> {
@@ -21,19 +39,15 @@ pub fn help(topic: &str) -> Option<String> {
     if topic == "node" {
         return Some(hubcast::config::HELP.into());
     }
+
     let mut text = page(topic);
-    if caller::is_hubcast() {
-        text = text
-            .replace("target/runs/efficient", "store/latest")
-            .replace("target/runs/trace", "store/trace/latest")
-            .replace(
-                "in target/runs/, newest first",
-                "in store/, including those of the real Maelstrom",
-            )
-            .replace(
-                "under target/runs/.",
-                "under store/, which keeps the last ten runs.\nstore/latest links to the newest.",
-            );
+    for (placeholder, in_clone, installed) in PLACEHOLDERS {
+        let value = if caller::is_hubcast() {
+            installed
+        } else {
+            in_clone
+        };
+        text = text.replace(placeholder, value);
     }
     (!text.is_empty()).then(|| caller::adapt_text(&text))
 }
@@ -216,6 +230,7 @@ mod tests {
                 "expected at most 80 columns:\n{text}"
             );
             text.assert_contains("\nUsage: ");
+            text.assert_lacks("{");
             overview.assert_contains(&format!(" {topic}"));
             let example = text.lines().find_map(|line| line.strip_prefix("Example: "));
             match example.and_then(|line| line.split_once(' ')) {

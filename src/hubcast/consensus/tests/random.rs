@@ -311,6 +311,6 @@ fn invariants_hold_under_many_random_faults() {
 /// `SEEDS=1000-20000 cargo test consensus::tests::random -- --ignored --nocapture`.
 fn seeds(default: &str) -> std::ops::Range<u64> {
     let seeds = std::env::var("SEEDS").unwrap_or(default.to_owned());
-    let (first, last) = seeds.split_once('-').unwrap();
+    let (first, last) = seeds.split_once('-').unwrap_or(("0", &seeds));
     first.parse().unwrap()..last.parse().unwrap()
 }

@@ -1,0 +1,91 @@
+# Which build a command line gets, and how it is made. See "Builds" in src/docs/contributing.md.
+
+choose_profile() {
+    if [ "$1" = torture ] && [ -z "$(value_of --bin "$@")" ]; then
+        echo dev # It has the assertions, and can shrink a run that panics.
+    elif is_heavy "$@" || is_current target/release/testbed; then
+        echo release
+    elif is_current target/debug/testbed; then
+        echo dev
+    else
+        echo first # Unoptimised, and the quickest to compile.
+    fi
+}
+
+# Whether the work needs an optimised testbed.
+is_heavy() {
+    case $1 in challenges | torture | frontier | scale | agreement | bench) return 0 ;; esac
+    if exceeds_standard_load "$@" || has_flag --maelstrom "$@"; then return 0; fi
+    if is_simulated "$@"; then return 1; fi
+
+    case $(value_of --bin "$@") in
+    '' | star | *.rs) [ -n "${MAELSTROM-}" ] ;; # Our nodes and sources, unless Maelstrom runs them.
+    *) true ;;
+    esac
+}
+
+exceeds_standard_load() (
+    for limit in --rate=100 --concurrency=100 --node-count=25 --time-limit=60 --test-count=1; do
+        value=$(value_of "${limit%=*}" "$@")
+        if [ "${value%.*}" -gt "${limit#*=}" ] 2>/dev/null; then return 0; fi
+    done
+    return 1
+)
+
+# `trace` and `play` simulate our two small nodes even without --virtual.
+is_simulated() (
+    if has_flag --virtual "$@"; then return 0; fi
+    bin=$(value_of --bin "$@")
+    case ${bin#target/release/} in
+    star | flood) [ "$1" = trace ] || [ "$1" = play ] ;;
+    *) false ;;
+    esac
+)
+
+# Whether a file is newer than all that `find` lists with the other arguments, bar hidden files.
+is_fresh() (
+    built=$1
+    shift
+    [ -e "$built" ] && [ -z "$(find "$@" -type f ! -name '.*' -newer "$built")" ]
+)
+
+# Whether this testbed is up to date. It does not contain the star.
+is_current() { is_fresh "$1" src Cargo.toml ! -path 'src/star*'; }
+
+build_testbed() {
+    testbed=target/$1/testbed time='two to four minutes' quiet=--quiet
+    case $1 in
+    first) time='about a minute' ;;
+    dev) testbed=target/debug/testbed ;;
+    esac
+    [ -e "$testbed" ] || echo "run.sh: building the $1 profile ($time on two cores)" >&2
+    if [ -t 2 ] && ! is_current "$testbed"; then quiet=''; fi
+
+    cargo build $quiet --target-dir target --profile "$1" --bin hubcast --bin flood --bin testbed
+    touch -c "$testbed" # Cargo leaves it alone if only a test has changed.
+}
+
+build_star() {
+    options="--quiet --target-dir target --profile $1"
+    shift
+    # The testbed compiles a source itself.
+    case $(value_of --bin "$@") in *.rs) return 0 ;; esac
+
+    # The star is for editing, so it gets its checks, and a panic names its line.
+    flags='-Cdebuginfo=line-tables-only -Cstrip=none -Cforce-unwind-tables'
+    [ "$1" = bench ] || flags="$flags -Cdebug-assertions -Coverflow-checks"
+    # This spares a Mac the slow dsymutil. The BSDs reject it.
+    [ "$(uname)" != Darwin ] || flags="$flags -Csplit-debuginfo=unpacked"
+    # The stepper includes the star by this path, which would show in rustc's warnings.
+    plain_paths='--remap-path-prefix=src/testbed/nodes/built_in/../../..=src'
+
+    cargo rustc $options --bin star-stepper -- $flags $plain_paths
+    is_simulated "$@" || cargo rustc $options --bin star -- $flags -Copt-level=2
+}
+
+build_test_runner() {
+    if is_fresh target/test-runner tests/runner; then return; fi
+    mkdir -p target
+    rustc --edition 2024 tests/runner/main.rs -o target/test-runner-$$
+    mv target/test-runner-$$ target/test-runner # Another command may be building it too.
+}

@@ -1,0 +1,176 @@
+//! `./run.sh test`: like `cargo test`, but runs the test binaries together and prints their total.
+//!
+//! Cargo runs one binary at a time, and most of ours just wait for processes. So this program asks
+//! cargo to start each binary through a *runner*, which is this program again. The runner only
+//! announces the command and exits. That leaves building and selecting the tests to cargo.
+
+use std::io::{self, BufRead, BufReader};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Command, ExitCode, Stdio};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
+use std::time::Instant;
+
+use crate::tally::Tally;
+use crate::{FAILURE, with_threads};
+
+/// The first argument when cargo calls this program as its runner.
+pub const ANNOUNCE: &str = "--announce";
+
+/// Comes before each word of an announced command. No argument can contain it.
+const SEPARATOR: &str = "\0";
+
+/// How many binaries run at once. More would starve the tests that run on the real clock.
+const WORKERS: usize = 3;
+
+/// The binaries that wait the longest. They start first, so that the others run meanwhile.
+const LONGEST: [&str; 3] = ["testbed_process", "torture", "play"];
+
+/// The slow tests mostly wait for processes, so each binary gets more threads than there are cores.
+const THREADS: usize = 8;
+
+/// Passes a test binary's command line to the process that started cargo.
+pub fn announce(command: &[String]) -> io::Result<ExitCode> {
+    // Anything outside `deps` is a doctest, which rustdoc deletes as soon as its runner exits.
+    let program = Path::new(&command[0]);
+    if !program.parent().is_some_and(|dir| dir.ends_with("deps")) {
+        return Err(Command::new(program).args(&command[1..]).exec());
+    }
+
+    println!("{SEPARATOR}{}", command.join(SEPARATOR));
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Runs the tests that `cargo test ARGS` selects.
+pub fn run(args: &[String]) -> io::Result<ExitCode> {
+    // This format keeps cargo's progress and errors on stderr, without its list of binaries.
+    let built = Command::new("cargo")
+        .args([
+            "test",
+            "--no-run",
+            "--message-format=json-render-diagnostics",
+        ])
+        .args(args)
+        .stdout(Stdio::null())
+        .status()?;
+    if !built.success() {
+        return Ok(ExitCode::from(FAILURE));
+    }
+
+    let own = std::env::current_exe()?.display().to_string();
+    let own = own.replace('\\', r"\\").replace('"', r#"\""#);
+    let config = format!(r#"target.'cfg(unix)'.runner = ["{own}", "{ANNOUNCE}"]"#);
+    let cargo = with_threads("cargo", THREADS)
+        .args(["test", "--config", &config])
+        .args(args)
+        .output()?;
+
+    let mut binaries = Vec::new();
+    let mut doctests = String::new();
+    for line in String::from_utf8_lossy(&cargo.stdout).lines() {
+        if let Some(command) = line.strip_prefix(SEPARATOR) {
+            binaries.push(command.split(SEPARATOR).map(String::from).collect());
+        } else {
+            doctests += &format!("{line}\n");
+        }
+    }
+
+    let stderr = String::from_utf8_lossy(&cargo.stderr);
+    let mut total = Tally::parse("doctests", cargo.status, &doctests, &stderr);
+    if total.has_failures() {
+        print!("{doctests}{stderr}");
+    }
+    total.add(run_binaries(binaries)?);
+
+    print!("\n{}", total.summary());
+    Ok(exit_code(&total))
+}
+
+/// Runs `cargo test ARGS`, and passes its output on.
+pub fn run_plainly(args: &[String]) -> io::Result<ExitCode> {
+    let (reader, writer) = io::pipe()?;
+    let mut cargo = with_threads("cargo", THREADS)
+        .arg("test")
+        .args(args)
+        .stdout(writer)
+        .spawn()?;
+
+    let mut stdout = String::new();
+    for line in BufReader::new(reader).split(b'\n') {
+        let line = String::from_utf8_lossy(&line?).into_owned() + "\n";
+        print!("{line}");
+        stdout += &line;
+    }
+
+    let total = Tally::parse("cargo", cargo.wait()?, &stdout, "");
+    if total.is_empty() {
+        eprint!("{}", total.summary());
+    }
+    Ok(exit_code(&total))
+}
+
+/// A run without any test fails, since a mistyped filter would otherwise look like a pass.
+fn exit_code(total: &Tally) -> ExitCode {
+    if total.has_failures() || total.is_empty() {
+        ExitCode::from(FAILURE)
+    } else {
+        ExitCode::SUCCESS
+    }
+}
+
+/// Runs the test binaries, a few at a time.
+fn run_binaries(mut commands: Vec<Vec<String>>) -> io::Result<Tally> {
+    commands.sort_by_key(|command| !LONGEST.contains(&name_of(&command[0])));
+    let next = AtomicUsize::new(0);
+    let work = || -> io::Result<Tally> {
+        let mut tally = Tally::default();
+        while let Some(command) = commands.get(next.fetch_add(1, Ordering::Relaxed)) {
+            tally.add(run_binary(command)?);
+        }
+        Ok(tally)
+    };
+
+    thread::scope(|scope| {
+        let workers: Vec<_> = (0..WORKERS).map(|_| scope.spawn(work)).collect();
+        let mut total = Tally::default();
+        for worker in workers {
+            total.add(worker.join().expect("a worker should not panic")?);
+        }
+        Ok(total)
+    })
+}
+
+/// The name of a test binary's target: `play` for `target/debug/deps/play-91e734ea`.
+fn name_of(path: &str) -> &str {
+    let file = path.rsplit('/').next().unwrap_or_default();
+    file.rsplit_once('-').map_or(file, |(name, _hash)| name)
+}
+
+/// Runs one test binary. Prints a line about it, after its output if it fails.
+fn run_binary(command: &[String]) -> io::Result<Tally> {
+    let name = name_of(&command[0]);
+
+    let started = Instant::now();
+    let output = with_threads(&command[0], THREADS)
+        .args(&command[1..])
+        .output()?;
+    let seconds = started.elapsed().as_secs_f64();
+
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let tally = Tally::parse(name, output.status, &stdout, &stderr);
+    if tally.has_failures() {
+        let lines: Vec<&str> = stdout.lines().filter(|line| !is_routine(line)).collect();
+        println!("{}\n{stderr}", lines.join("\n"));
+    }
+    if !tally.is_empty() {
+        println!("{name:<18}{seconds:5.1} s  {tally}");
+    }
+    Ok(tally)
+}
+
+/// Whether a line only says that a test passed or was ignored.
+fn is_routine(line: &str) -> bool {
+    line.starts_with("test ") && (line.ends_with(" ... ok") || line.contains(" ... ignored"))
+}
