@@ -48,7 +48,7 @@ fn three_nodes() -> Vec<Figure> {
 
     let mut figures = Vec::new();
     for (row, args, templates) in rows {
-        for (node, template) in ["flood", "star", "hubcast"].into_iter().zip(templates) {
+        for (node, template) in ["flood", "star", "full node"].into_iter().zip(templates) {
             let args = select_node(args, node);
             figures.push(Figure::new(row, node, &args, template));
         }
@@ -57,7 +57,7 @@ fn three_nodes() -> Vec<Figure> {
     // Only hubcast has a latency target.
     let row = "`--within-ms 1700`";
     let args = "efficient --virtual -- --within-ms 1700";
-    figures.push(Figure::new(row, "hubcast", args, cost));
+    figures.push(Figure::new(row, "full node", args, cost));
     figures
 }
 
@@ -91,7 +91,7 @@ fn replicated_log() -> Vec<Figure> {
 
 fn select_node(args: &str, node: &str) -> String {
     match node {
-        "hubcast" => args.to_owned(),
+        "full node" => args.to_owned(),
         _ => format!("{args} --bin {node}"),
     }
 }

@@ -436,10 +436,15 @@ fn run_commands(name: &str, jobs: usize, is_selected: impl Fn(Tolerance) -> bool
     check_all(name, &runs.collect::<Vec<_>>(), jobs);
 }
 
-#[test]
-#[ignore = "runs the commands of the chapters: ./run.sh lesson"]
-fn the_virtual_runs_print_what_the_chapters_show() {
-    run_commands("virtual", 2, |tolerance| tolerance == Tolerance::Nothing);
+/// CI runs this at the lowest priority.
+mod cpu_bound {
+    use super::*;
+
+    #[test]
+    #[ignore = "runs the commands of the chapters: ./run.sh lesson"]
+    fn the_virtual_runs_print_what_the_chapters_show() {
+        run_commands("virtual", 2, |tolerance| tolerance == Tolerance::Nothing);
+    }
 }
 
 #[test]

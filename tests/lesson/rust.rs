@@ -113,24 +113,29 @@ fn may_stalls_matter(events: &[Json]) -> bool {
     stalled_us >= 70_000
 }
 
-/// The README shows the star in this story, and `outputs.rs` checks that.
-#[test]
-#[ignore = "compiles Rust, and plays a story in real time: ./run.sh lesson"]
-fn the_last_node_sends_the_readmes_offsets_values_and_acks() {
-    let dir = write_examples("offsets");
-    run_command(0, compiler(&["underneath-5-offsets.rs"]).current_dir(&dir));
+/// CI runs this beside no other test, because an ack must beat a retransmission by 200 ms.
+mod run_alone {
+    use super::*;
 
-    let expected = group_by_link(&trace(&dir, "star"));
-    assert_eq!(expected.len(), 4, "both leaves should talk with the hub");
+    /// The README shows the star in this story, and `outputs.rs` checks that.
+    #[test]
+    #[ignore = "compiles Rust, and plays a story in real time: ./run.sh lesson"]
+    fn the_last_node_sends_the_readmes_offsets_values_and_acks() {
+        let dir = write_examples("offsets");
+        run_command(0, compiler(&["underneath-5-offsets.rs"]).current_dir(&dir));
 
-    // This node runs in real time. A mismatch that stalls can explain gets up to two more runs.
-    let mut events = trace(&dir, "./underneath-5-offsets");
-    for _ in 0..2 {
-        if group_by_link(&events) != expected && may_stalls_matter(&events) {
-            events = trace(&dir, "./underneath-5-offsets");
+        let expected = group_by_link(&trace(&dir, "star"));
+        assert_eq!(expected.len(), 4, "both leaves should talk with the hub");
+
+        // This node runs in real time. A mismatch that stalls can explain gets up to two more runs.
+        let mut events = trace(&dir, "./underneath-5-offsets");
+        for _ in 0..2 {
+            if group_by_link(&events) != expected && may_stalls_matter(&events) {
+                events = trace(&dir, "./underneath-5-offsets");
+            }
         }
+        assert_eq!(group_by_link(&events), expected);
     }
-    assert_eq!(group_by_link(&events), expected);
 }
 
 /// Runs the commands above each `shell` block in one directory, in the page's order. The block

@@ -37,16 +37,21 @@ use strange::*;
 use talk::check_presentation_mode;
 use test_size::full_or_reduced;
 
-#[test]
-#[ignore = "needs a browser: ./run.sh test-page"]
-fn a_person_can_play_in_a_browser() {
-    let page = &mut Page::start();
-    check_play(page);
-    check_play_with_user_node(page);
-    check_play_with_user_counter(page);
-    page.open("story", "trace");
-    check_story(page);
-    page.finish();
+/// CI runs this beside no other test, because it clicks messages in flight.
+mod run_alone {
+    use super::*;
+
+    #[test]
+    #[ignore = "needs a browser: ./run.sh test-page"]
+    fn a_person_can_play_in_a_browser() {
+        let page = &mut Page::start();
+        check_play(page);
+        check_play_with_user_node(page);
+        check_play_with_user_counter(page);
+        page.open("story", "trace");
+        check_story(page);
+        page.finish();
+    }
 }
 
 #[test]
