@@ -64,12 +64,19 @@ impl ExplainedRun {
 
     /// The values that stand for a missed latency: all of them if the median is over its limit, and
     /// otherwise those that are over it themselves.
-    fn list_late_values(&self, check: Check) -> Vec<StableItem> {
-        let mut values = self.verdict.stable.clone();
-        if check.metric != Metric::Median {
-            values.retain(|value| value.latency_ms() as f64 >= check.limit);
+    fn list_late_values(&self, values: &Values<'_>, check: Check) -> Vec<StableItem> {
+        let mut late = self.verdict.stable.clone();
+        if check.metric == Metric::Median {
+            return late;
         }
-        values
+        late.retain(|value| value.latency_ms() as f64 >= check.limit);
+
+        // Our own delay explains a maximum only if it explains the slowest value.
+        let typical = values.find_typical_journey(&late);
+        if typical.is_some_and(|it| is_missed_by_testbed(&it, check)) {
+            return Vec::from_iter(late.into_iter().max_by_key(|value| value.latency));
+        }
+        late
     }
 
     /// Sets the [`missed_limits`](Self::missed_limits): one paragraph for too many messages and one
@@ -82,15 +89,22 @@ impl ExplainedRun {
 
         let mut are_nodes_slow = false;
         for check in self.find_missed_latencies() {
-            let journey = values.find_typical_journey(&self.list_late_values(check));
+            let late = self.list_late_values(values, check);
+            let journey = values.find_typical_journey(&late);
+            let role = match (check.metric, late.len()) {
+                (Metric::Median, _) => "typical".into(),
+                (_, 1) => "the slowest".into(),
+                (_, count) => format!("typical of the {count} slowest"),
+            };
+
             let paragraph = match journey.filter(|it| is_missed_by_testbed(it, check)) {
                 Some(journey) => format!(
                     "{}. The testbed's own delay is enough to explain the miss",
-                    self.describe_journey(&journey, check)
+                    self.describe_journey(&journey, &role)
                 ),
                 None => {
                     are_nodes_slow = true;
-                    self.explain_latency(values, journey, check)
+                    self.explain_latency(values, journey, &role)
                 }
             };
             paragraphs.push(paragraph);
@@ -118,12 +132,7 @@ impl ExplainedRun {
     }
 
     /// Says what the late values typically spent their time on, without a final full stop.
-    fn explain_latency(
-        &self,
-        values: &Values<'_>,
-        journey: Option<Journey>,
-        check: Check,
-    ) -> String {
+    fn explain_latency(&self, values: &Values<'_>, journey: Option<Journey>, role: &str) -> String {
         if let Some([early, late]) = values.find_growing_backlog() {
             return format!(
                 "the nodes fall ever further behind: early in the run they held values for up to \
@@ -136,15 +145,10 @@ impl ExplainedRun {
         let Some(journey) = journey else {
             return "the testbed cannot follow the late values through the nodes' messages".into();
         };
-        self.describe_journey(&journey, check)
+        self.describe_journey(&journey, role)
     }
 
-    fn describe_journey(&self, journey: &Journey, check: Check) -> String {
-        let role = match (check.metric, self.list_late_values(check).len()) {
-            (Metric::Median, _) => "typical".into(),
-            (_, 1) => "the slowest".into(),
-            (_, count) => format!("typical of the {count} slowest"),
-        };
+    fn describe_journey(&self, journey: &Journey, role: &str) -> String {
         let (value, route) = (journey.value.value, self.describe_route(journey));
         format!("value {value} is {role}: {route}")
     }

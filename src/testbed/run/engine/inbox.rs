@@ -36,6 +36,8 @@ pub struct Inbox {
     waiting: Queue<Arrival>,
     /// The message that the thread will deliver when it wakes up.
     next: Option<Arrival>,
+    /// Until when the thread sleeps, if the testbed is on time.
+    busy_until: Instant,
 }
 
 impl Engine<'_> {
@@ -54,7 +56,7 @@ impl Engine<'_> {
     /// Takes the next message if the inbox's thread is idle.
     fn take_next(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
         while self.transport.inboxes[server].next.is_none()
-            && let Some((due, arrival)) = self.transport.inboxes[server].waiting.pop()
+            && let Some((due, mut arrival)) = self.transport.inboxes[server].waiting.pop()
         {
             if let Arrival::Packet(packet) = &arrival
                 && self.transport.network.is_cut(packet.src, packet.dest)
@@ -62,7 +64,14 @@ impl Engine<'_> {
                 self.drop_packet(now, packet.clone())?;
                 continue;
             }
-            self.transport.inboxes[server].next = Some(arrival);
+
+            // Waiting behind another message is part of the network's delay, not of ours.
+            let inbox = &mut self.transport.inboxes[server];
+            inbox.busy_until = inbox.busy_until.max(due);
+            if let Arrival::Packet(packet) = &mut arrival {
+                packet.trip.wire += inbox.busy_until - due;
+            }
+            inbox.next = Some(arrival);
             self.queue.schedule(due.max(now), Queued::WakeInbox(server));
         }
         Ok(())

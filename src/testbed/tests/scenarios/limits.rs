@@ -101,24 +101,54 @@ fn find_overload_line(run: &ExplainedRun) -> Option<String> {
     Some(verdict.split_once("\noverload: ")?.1.unwrapped())
 }
 
+/// A run of `flood` in which each hop's 100 ms are `wire_ms` on the wire, and the rest is ours.
+fn run_with_delay(wire_ms: u64, edit: impl FnOnce(&mut RunResult)) -> ExplainedRun {
+    let options = parse_run("efficient --virtual --time-limit 4 --bin flood --topology line");
+    in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        let (mut result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+        edit(&mut result);
+
+        let path = dir.join("messages.jsonl");
+        let text = fs::read_to_string(&path).unwrap();
+        let late = format!(r#""recv","wire":{wire_ms}000,"#);
+        fs::write(path, text.replace(r#""recv","#, &late)).unwrap();
+        ExplainedRun::new(result, dir)
+    })
+}
+
+#[test]
+fn near_misses_do_not_excuse_the_slowest_value() {
+    let run = run_with_delay(99, |result| {
+        result.messages_per_op = Some(1.0);
+        result.stable_latency = Some(Quantiles::from_array([300, 300, 603, 603, 1500]));
+        for value in &mut result.verdict.stable {
+            value.latency = Duration::from_millis(603);
+        }
+        result.verdict.stable[0].latency = Duration::from_millis(1500);
+    });
+    assert_eq!(run.late_value, Some(run.verdict.stable[0].value));
+    run.missed_limits[0].assert_contains("--topology");
+}
+
+#[test]
+fn waiting_in_a_simulated_inbox_is_not_the_testbeds_delay() {
+    let args = "--bin flood --topology line --accidents yes --latency-dist exponential";
+    let options = parse_run(&format!("efficient --virtual --time-limit 2 {args}"));
+    in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+
+        // Only a late delivery has this field, and none is late in virtual time.
+        let text = fs::read_to_string(dir.join("messages.jsonl")).unwrap();
+        assert_eq!(text.matches(r#""wire":"#).count(), 0);
+    });
+}
+
 #[test]
 fn a_miss_that_the_testbed_explains_gets_no_advice() {
-    let options = parse_run("efficient --virtual --time-limit 4 --bin flood --topology line");
-    for (wire, is_advised) in [(99_000, true), (1000, false)] {
-        let run = in_scratch_dir(|dir| {
-            let recording = Recording::create(dir).unwrap();
-            let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
-
-            let path = dir.join("messages.jsonl");
-            let text = fs::read_to_string(&path).unwrap();
-            fs::write(
-                path,
-                text.replace(r#""recv","#, &format!(r#""recv","wire":{wire},"#)),
-            )
-            .unwrap();
-            ExplainedRun::new(result, dir)
-        });
-
+    for (wire_ms, is_advised) in [(99, true), (1, false)] {
+        let run = run_with_delay(wire_ms, |_| ());
         let text = run.missed_limits.concat();
         text.assert_contains("testbed");
         assert_eq!(text.contains("--topology"), is_advised, "{text}");
