@@ -99,7 +99,11 @@ fn quote_message_before_crash(
     let in_batch = times
         .filter(|at| logged - at.time <= BATCH_INTERVAL)
         .count();
-    if diagnosis.batched_since.is_some_and(|since| since < logged) && in_batch > 1 {
+    if diagnosis
+        .batched
+        .is_some_and(|(first, last)| first < logged && logged <= last)
+        && in_batch > 1
+    {
         return None;
     }
 

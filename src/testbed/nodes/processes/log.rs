@@ -86,6 +86,7 @@ impl Log {
     /// Ignores errors, because a full disk or a closed stderr must not stop the node.
     fn append(&mut self, now: Instant, text: &[u8]) {
         self.reads += 1;
+        self.note_batching(now);
         if text.len() >= LARGE_READ {
             self.is_batched = false;
             self.chatty_until = now + CHATTY_TIME;
@@ -118,11 +119,13 @@ impl Log {
         self.flush();
         let reads = mem::take(&mut self.reads);
         self.is_batched = reads >= MANY_READS && now >= self.chatty_until;
+        self.note_batching(now);
+    }
+
+    fn note_batching(&self, now: Instant) {
         if self.is_batched {
-            locked(&self.stderr)
-                .diagnosis
-                .batched_since
-                .get_or_insert(now);
+            let batched = &mut locked(&self.stderr).diagnosis.batched;
+            *batched = Some((batched.map_or(now, |(first, _)| first), now));
         }
     }
 }
@@ -200,6 +203,13 @@ mod tests {
             assert!(!is_batched_after(2, 30, 16 << 10));
             assert!(!is_batched_after(3, 30, 100));
             assert!(is_batched_after(9, 30, 100));
+            assert!(!is_batched_after(10, 1, 100));
+            assert!(!is_batched_after(11, 1, 100));
+
+            // The period outlasts a restart.
+            log.follow(File::open("/dev/null").unwrap(), Arc::default());
+            let period = [1000, 10_000].map(Instant::from_millis);
+            assert_eq!(locked(&log.stderr).diagnosis.batched, Some(period.into()));
         });
     }
 

@@ -317,6 +317,8 @@ impl Host for Processes {
         let output = &self.nodes[index].output;
         match output.since_newline {
             Some(0) => String::new(),
+            // We have stopped reading, so the newline may be in the pipe.
+            Some(_) if matches!(output.events.back(), Some(Event::Line(_))) => String::new(),
             Some(length) => {
                 let mut start = output.lines.partial_line().to_vec();
                 start.truncate(length.min(MAX_SHOWN));

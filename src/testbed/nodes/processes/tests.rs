@@ -63,6 +63,15 @@ fn stdin_closes_only_after_the_queued_input() {
 }
 
 #[test]
+fn a_line_that_we_have_not_read_to_its_end_lacks_no_newline() {
+    with_nodes(&[r"printf '{}\n{}\n{'; cat"], |nodes| {
+        next_line(nodes, 0).unwrap();
+        nodes.send(0, b"}").unwrap();
+        assert_eq!(nodes.partial_line(0), "");
+    });
+}
+
+#[test]
 fn a_partial_line_is_known_until_it_ends() {
     with_nodes(&[r"printf '{}\nStart'; cat"], |nodes| {
         next_line(nodes, 0).unwrap();
