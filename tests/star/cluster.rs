@@ -147,6 +147,8 @@ impl Random {
 
 /// What wakes a node.
 enum Event {
+    /// The fields of `init` or `topology`.
+    Setup(String),
     Write(String),
     Message(String),
     Deadline,
@@ -160,6 +162,7 @@ struct Cluster {
     /// The values that each node has accepted or shown, and all that the clients have written.
     known: Vec<BTreeSet<String>>,
     written: BTreeSet<String>,
+    last_msg_id: usize,
     /// The events to come at each time, with their nodes.
     queue: BTreeMap<Ms, VecDeque<(usize, Event)>>,
     start: Instant,
@@ -190,17 +193,16 @@ impl Cluster {
             now: 0,
             turns: BTreeMap::new(),
             calm_from: 0,
+            last_msg_id: 0,
             history: VecDeque::new(),
             name,
         };
         for node in 0..count {
             let init = wire::init(&format!("n{node}"), count);
-            cluster.schedule(0, node, Event::Message(request(node, &init)));
+            cluster.schedule(0, node, Event::Setup(init));
         }
-
-        let topology = wire::topology(count);
         for node in 0..count {
-            cluster.schedule(0, node, Event::Message(request(node, &topology)));
+            cluster.schedule(0, node, Event::Setup(wire::topology(count)));
         }
         cluster
     }
@@ -279,16 +281,20 @@ impl Cluster {
         event
     }
 
-    /// Runs one turn of a node, and returns its output. A turn with input includes a read.
+    /// Runs one turn of a node, and returns its output. A read follows each write or message.
     fn run_turn(&mut self, node: usize, event: Event) -> String {
-        let read = request(node, wire::READ);
+        let mut request = |fields: &str| {
+            self.last_msg_id += 1;
+            wire::request(&format!("n{node}"), self.last_msg_id, fields)
+        };
         let input = match event {
+            Event::Setup(fields) => vec![request(&fields)],
             Event::Write(value) => {
-                let write = request(node, &wire::broadcast(&value));
+                let write = request(&wire::broadcast(&value));
                 self.known[node].insert(value);
-                vec![write, read]
+                vec![write, request(wire::READ)]
             }
-            Event::Message(line) => vec![line, read],
+            Event::Message(line) => vec![line, request(wire::READ)],
             Event::Deadline => Vec::new(),
         };
 
@@ -355,10 +361,6 @@ impl Cluster {
         );
         self.known[node] = read;
     }
-}
-
-fn request(node: usize, fields: &str) -> String {
-    wire::request(&format!("n{node}"), 1, fields)
 }
 
 /// Explains any failure, even a panic inside the star.
