@@ -124,6 +124,10 @@ fn find_commands_and_options() -> Names {
     );
 
     let mut names = topics(&development);
+    for command in ["help", "--help", "-h", "version", "--version", "-V"] {
+        run_command(0, &mut installed(&empty_dir("probe"), command));
+        names.insert(command.into());
+    }
     for command in topics(&usage).into_iter().chain(["node".into()]) {
         // `help` ignores any option.
         if command != "help" && !probe(&command, "").contains("unknown command") {
