@@ -20,7 +20,7 @@ from math import inf, isfinite
 from select import select
 from time import monotonic as clock
 
-BATCH_TIME = 0.190        # The hub batches for 190 ms. Two 100 ms hops make that 390 ms.
+BATCH_TIME = 0.190        # A batch takes 190 ms. Two 100 ms hops make that 390 ms.
 ACK_DELAY = 1.0           # How long an ack waits to piggyback on outgoing values.
 RETRANSMIT_AFTER = 1.4    # No ack after ACK_DELAY and a round trip? Retransmit.
 NEVER = inf

@@ -19,8 +19,8 @@ is_heavy() {
     if is_simulated "$@"; then return 1; fi
 
     case $(value_of --bin "$@") in
-    '' | star | *.rs) [ -n "${MAELSTROM-}" ] ;; # Our nodes and sources, unless Maelstrom runs them.
-    *) true ;;
+    '' | star | *.rs) [ -n "${MAELSTROM-}" ] ;; # Light, unless Maelstrom runs them.
+    *) true ;; # Any other node may flood the testbed.
     esac
 }
 
@@ -43,14 +43,14 @@ is_simulated() (
 )
 
 # Whether a file is newer than all that `find` lists with the other arguments, bar hidden files.
-is_fresh() (
+is_newer_than() (
     built=$1
     shift
     [ -e "$built" ] && [ -z "$(find "$@" -type f ! -name '.*' -newer "$built")" ]
 )
 
 # Whether this testbed is up to date. It does not contain the star.
-is_current() { is_fresh "$1" src Cargo.toml ! -path 'src/star*'; }
+is_current() { is_newer_than "$1" src Cargo.toml ! -path 'src/star*'; }
 
 build_testbed() {
     testbed=target/$1/testbed time='two to four minutes' quiet=--quiet
@@ -65,15 +65,16 @@ build_testbed() {
     touch -c "$testbed" # Cargo leaves it alone if only a test has changed.
 }
 
+# Builds the star for virtual time (the stepper), and for real time if the command may need it.
 build_star() {
-    options="--quiet --target-dir target --profile $1"
+    options="--quiet --target-dir target --profile $1" command=$2
     shift
     # The testbed compiles a source itself.
     case $(value_of --bin "$@") in *.rs) return 0 ;; esac
 
     # The star is for editing, so it gets its checks, and a panic names its line.
     flags='-Cdebuginfo=line-tables-only -Cstrip=none -Cforce-unwind-tables'
-    [ "$1" = bench ] || flags="$flags -Cdebug-assertions -Coverflow-checks"
+    [ "$command" = bench ] || flags="$flags -Cdebug-assertions -Coverflow-checks"
     # This spares a Mac the slow dsymutil. The BSDs reject it.
     [ "$(uname)" != Darwin ] || flags="$flags -Csplit-debuginfo=unpacked"
     # The stepper includes the star by this path, which would show in rustc's warnings.
@@ -84,7 +85,7 @@ build_star() {
 }
 
 build_test_runner() {
-    if is_fresh target/test-runner tests/runner; then return; fi
+    if is_newer_than target/test-runner tests/runner; then return; fi
     mkdir -p target
     rustc --edition 2024 tests/runner/main.rs -o target/test-runner-$$
     mv target/test-runner-$$ target/test-runner # Another command may be building it too.
