@@ -55,7 +55,7 @@ fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
         ((timeout, "from_nanos(1)"), due),
         (("star.end_turn(now, &mut out);", ""), due),
         (("read(wait)", "read(Some(Duration::ZERO))"), "never sleeps"),
-        (("end += 1;", "bytes = 0;"), "looks like an endless loop"),
+        (("count += 1;", "bytes = 0;"), "looks like an endless loop"),
         ((rest, "std::process::exit(3);"), "exit status: 3"),
     ] {
         let dir = compile_edit("restless", edit, STEPPER);
@@ -93,8 +93,8 @@ fn a_turn_that_logs_forever_keeps_only_its_end() {
     let dir = compile_edit("endless-log", ("link.ack_at = None;", log), STEPPER);
     let printed = run_command(1, testbed_beside(&dir, "trace --bin star")).printed();
 
-    let (before, _) = printed.split_once(" bytes left out)").unwrap();
-    let bytes: usize = before.rsplit('(').next().unwrap().parse().unwrap();
+    let log = std::fs::read_to_string(dir.join("target/runs/trace/node-logs/n1.log")).unwrap();
+    let bytes: usize = log.split(' ').find_map(|it| it.parse().ok()).unwrap();
     assert!(bytes < 257 << 20 && printed.len() < 5000, "{printed}");
 }
 
