@@ -169,7 +169,7 @@ fn the_clusters_tests_pass_each_solution_but_no_uncapped_backoff() {
     let exercises = &find_experiments()[8..];
     for Experiment { title, diff, .. } in exercises {
         let printed = project.run(diff, command);
-        assert!(printed.contains("result: ok. 2 "), "{title}:\n{printed}");
+        assert!(printed.contains("result: ok. 4 "), "{title}:\n{printed}");
     }
 
     let uncapped = exercises[0].diff.replace(".min(2)", "");
