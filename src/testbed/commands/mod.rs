@@ -52,7 +52,7 @@ pub use stderr::print_error;
 fn note_whose_node(program: Option<&Program>) {
     static NOTE: Once = Once::new();
     let note = match program {
-        None => "this runs the full node; pass --bin star, or --bin PATH for your own",
+        None => "this runs the full node; pass --bin PATH, or --bin star for broadcast",
         Some(program) if !program.is_installed() || caller::is_run_sh() => return,
         Some(star) if star.is_star() => {
             "this runs the installed star; for yours, pass --bin src/star.rs"
