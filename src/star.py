@@ -94,7 +94,7 @@ def handle_delta(sender, offset, values, ack):
     if sender not in links:
         raise ValueError("a delta from a node that is not a neighbour")
     link = links[sender]
-    texts = [encode(value) for value in values]
+    values = [encode(value) for value in values]
 
     # A lower ack was delayed. A higher one was meant for an earlier run of this node.
     if link.acked < ack <= link.sent:
@@ -109,11 +109,11 @@ def handle_delta(sender, offset, values, ack):
     link.received = max(link.received, offset + len(values))
     if values:  # Acknowledge duplicates too, in case the first ack was dropped.
         link.ack_at = min(link.ack_at, clock() + ACK_DELAY)
-    if count_to_fill(texts, FULL_DELTA):  # Its sender can send nothing new until it has our ack.
+    if count_to_fill(values, FULL_DELTA):  # After a full delta, the sender waits for our ack.
         link.ack_at = clock()
 
-    for text in texts:
-        add_value(text, sender)
+    for value in values:
+        add_value(value, sender)
 
 
 def handle_message(src, body):

@@ -99,11 +99,10 @@ fn quote_message_before_crash(
     let in_batch = times
         .filter(|at| logged - at.time <= BATCH_INTERVAL)
         .count();
-    if diagnosis
+    let was_batched = diagnosis
         .batched
-        .is_some_and(|(first, last)| first < logged && logged <= last)
-        && in_batch > 1
-    {
+        .is_some_and(|(first, last)| first < logged && logged <= last);
+    if was_batched && in_batch > 1 {
         return None;
     }
 

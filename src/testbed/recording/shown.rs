@@ -72,18 +72,14 @@ fn sort_occurrences(mut values: Vec<i64>) -> Vec<Occurrence> {
     let (mut read, mut duplicates) = (Vec::with_capacity(values.len()), Vec::new());
     let (mut previous, mut repeats) = (None, 0);
     for value in values {
-        repeats = if previous == Some(value) {
-            repeats + 1
+        if previous == Some(value) {
+            repeats += 1;
+            duplicates.push(Occurrence { repeats, value });
         } else {
-            0
-        };
+            repeats = 0;
+            read.push(Occurrence { repeats, value });
+        }
         previous = Some(value);
-        let list = if repeats == 0 {
-            &mut read
-        } else {
-            &mut duplicates
-        };
-        list.push(Occurrence { repeats, value });
     }
 
     duplicates.sort_unstable();

@@ -65,6 +65,7 @@ pub fn measure(program: &Path, rate: u32) -> Result<String, Failure> {
             let seconds = (now - end).as_secs_f64();
             return Ok(format!("{megabytes:.2} MB, {seconds:.1} s"));
         } else if src == FARTHEST {
+            // Each of its replies, from `init_ok` on, schedules the next read.
             deliveries.schedule(end.max(now + READ_INTERVAL), (FARTHEST, READ.into()));
         }
     }
