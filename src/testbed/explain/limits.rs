@@ -35,8 +35,8 @@ impl ExplainedRun {
     /// The checks that a high latency is explained for: the median's, and a maximum's if that alone
     /// misses some challenge.
     fn find_missed_latencies(&self) -> Vec<Check> {
-        // An overloaded testbed's times say nothing about the nodes.
-        if self.is_testbed_overloaded() {
+        // Such a testbed's times say nothing about the nodes.
+        if self.is_testbed_overloaded() || self.is_testbed_starved() {
             return Vec::new();
         }
 
@@ -64,17 +64,10 @@ impl ExplainedRun {
 
     /// The values that stand for a missed latency: all of them if the median is over its limit, and
     /// otherwise those that are over it themselves.
-    fn list_late_values(&self, values: &Values<'_>, check: Check) -> Vec<StableItem> {
+    fn list_late_values(&self, check: Check) -> Vec<StableItem> {
         let mut late = self.verdict.stable.clone();
-        if check.metric == Metric::Median {
-            return late;
-        }
-        late.retain(|value| value.latency_ms() as f64 >= check.limit);
-
-        // Our own delay explains a maximum only if it explains the slowest value.
-        let typical = values.find_typical_journey(&late);
-        if typical.is_some_and(|it| is_missed_by_testbed(&it, check)) {
-            return Vec::from_iter(late.into_iter().max_by_key(|value| value.latency));
+        if check.metric != Metric::Median {
+            late.retain(|value| value.latency_ms() as f64 >= check.limit);
         }
         late
     }
@@ -87,9 +80,9 @@ impl ExplainedRun {
         let breakdown = self.breakdown.as_ref().filter(|_| has_too_many);
         let mut paragraphs = Vec::from_iter(breakdown.map(ToString::to_string));
 
-        let mut are_nodes_slow = false;
-        for check in self.find_missed_latencies() {
-            let late = self.list_late_values(values, check);
+        let latencies = self.find_missed_latencies();
+        for &check in &latencies {
+            let late = self.list_late_values(check);
             let journey = values.find_typical_journey(&late);
             let role = match (check.metric, late.len()) {
                 (Metric::Median, _) => "typical".into(),
@@ -97,23 +90,13 @@ impl ExplainedRun {
                 (_, count) => format!("typical of the {count} slowest"),
             };
 
-            let paragraph = match journey.filter(|it| is_missed_by_testbed(it, check)) {
-                Some(journey) => format!(
-                    "{}. The testbed's own delay is enough to explain the miss",
-                    self.describe_journey(&journey, &role)
-                ),
-                None => {
-                    are_nodes_slow = true;
-                    self.explain_latency(values, journey, &role)
-                }
-            };
-            paragraphs.push(paragraph);
+            paragraphs.push(self.explain_latency(values, journey, &role));
             self.late_value = journey.map(|journey| journey.value.value);
         }
         paragraphs.dedup();
 
         // The topology is no reason for too many messages, unless it offers several routes.
-        let advised = if are_nodes_slow {
+        let advised = if !latencies.is_empty() {
             paragraphs.last_mut()
         } else {
             let has_detours = breakdown.is_some_and(|it| it.has_detours());
@@ -145,11 +128,7 @@ impl ExplainedRun {
         let Some(journey) = journey else {
             return "the testbed cannot follow the late values through the nodes' messages".into();
         };
-        self.describe_journey(&journey, role)
-    }
-
-    fn describe_journey(&self, journey: &Journey, role: &str) -> String {
-        let (value, route) = (journey.value.value, self.describe_route(journey));
+        let (value, route) = (journey.value.value, self.describe_route(&journey));
         format!("value {value} is {role}: {route}")
     }
 
@@ -191,10 +170,4 @@ impl ExplainedRun {
         let share = used.len() as f64 / suggested.len() as f64;
         self.options.nodes.bin.is_some() && used.is_subset(&suggested) && share >= MIN_LINKS_USED
     }
-}
-
-/// Whether the testbed delayed a value by as much as that is over the limit.
-fn is_missed_by_testbed(journey: &Journey, check: Check) -> bool {
-    let miss_ms = journey.value.latency_ms() as f64 - check.limit;
-    journey.in_testbed >= MIN_OWN_DELAY && journey.in_testbed.as_millis() as f64 >= miss_ms
 }

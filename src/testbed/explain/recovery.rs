@@ -137,6 +137,7 @@ mod tests {
                 kind: "one",
                 nodes: Vec::new(),
                 shape: None,
+                is_separation: true,
                 components: vec![[0, 1].into()],
                 start: Instant::ZERO,
                 end: Some(Instant::from_millis(end)),

@@ -69,6 +69,18 @@ impl Operation {
         }
     }
 
+    /// Whether it gives the nodes data to keep. A transaction does unless all its steps are reads.
+    pub fn is_write(&self) -> bool {
+        let is_read = |step: &Json<'_>| {
+            step.as_array()
+                .is_some_and(|it| it[0].as_str() == Some("r"))
+        };
+        match &self.fields[..] {
+            [("txn", Json::Array(steps))] => !steps.iter().all(is_read),
+            _ => self.kind.may_write(),
+        }
+    }
+
     /// When the operation began and ended.
     pub fn marks(&self) -> [Mark; 2] {
         [self.begun, self.ended]

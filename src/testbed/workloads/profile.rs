@@ -46,6 +46,11 @@ impl Kind {
         matches!(self, Kind::Read | Kind::Poll | Kind::ListCommittedOffsets)
     }
 
+    /// Whether the request can give the nodes data to keep.
+    pub fn may_write(self) -> bool {
+        !self.is_read() && !matches!(self, Kind::Crash | Kind::Echo | Kind::Generate)
+    }
+
     pub fn role(self) -> Role {
         match self {
             Kind::CommitOffsets => Role::SubRequest,

@@ -23,7 +23,7 @@ use super::flood::Flood;
 use super::shown::Shown;
 use crate::nodes::intake::StoppedReader;
 use crate::nodes::read_log;
-use crate::nodes::stalls::Stall;
+use crate::nodes::stalls::{MARGIN, Stall};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
 use crate::world::network::DropReason;
@@ -240,25 +240,19 @@ impl<'a> Recorded<'a> {
         request.and_then(|it| it.dequeued).unwrap_or(sent)
     }
 
-    /// How much of the time from `start` to `end` is a node's own doing. While the testbed stalls
-    /// or is behind, a message that the node has written may be waiting to be read.
-    pub fn time_held(&self, start: Mark, end: Mark) -> Duration {
+    /// How much of the time from `start` until it `sent` a message is a node's own doing. If the
+    /// testbed was stalled or behind just then, the message may have waited since that began. An
+    /// earlier delay took nothing from a node that was waiting anyway.
+    pub fn time_held(&self, start: Mark, sent: Mark) -> Duration {
+        // After a stall, the testbed needs a moment to get to the line.
         let own_stalls = self.stalls.iter().filter(|stall| stall.node.is_none());
-        let mut delays: Vec<Range<Instant>> = own_stalls
-            .map(|stall| stall.start()..stall.end)
-            .chain(self.backlogs.iter().cloned())
-            .filter(|delay| delay.start < end.time && start.time < delay.end)
-            .collect();
-        delays.sort_by_key(|delay| delay.start);
+        let delays = own_stalls
+            .map(|stall| stall.start()..stall.end + MARGIN)
+            .chain(self.backlogs.iter().cloned());
 
-        // A stall often causes a backlog, so the delays overlap. Add up the gaps between them.
-        let mut held = Duration::ZERO;
-        let mut gap_start = start.time;
-        for delay in delays {
-            held += delay.start - gap_start;
-            gap_start = gap_start.max(delay.end);
-        }
-        held + (end.time - gap_start)
+        let at_send = delays.filter(|delay| delay.start < sent.time && sent.time <= delay.end);
+        let written = at_send.map(|delay| delay.start).min();
+        written.unwrap_or(sent.time) - start.time
     }
 
     /// Whether any node sent a message to a node or service.

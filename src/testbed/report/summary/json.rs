@@ -46,6 +46,10 @@ impl ExplainedRun {
         let breakdown = self.breakdown.as_ref().map(MessageBreakdown::to_json);
         let stricter = [self.unusable_replies(), self.stricter_notes()].concat();
 
+        let program = options.nodes.bin.as_ref().map(|bin| bin.to_string_lossy());
+        let mut differing = options.limit_waivers();
+        differing.extend(options.load_differences().iter().map(|(name, _)| name));
+
         // The other findings and the warnings assume that the run was complete.
         let (problems, warnings) = if is_aborted {
             let reasons = self.problems.iter().map(|it| it.text.clone());
@@ -63,7 +67,12 @@ impl ExplainedRun {
             ("consistency_models", or_null(models)),
             ("virtual", Json::Bool(options.virtual_time)),
             ("nodes", int(options.nodes.count as u64)),
+            ("program", string(program.as_deref().unwrap_or("hubcast"))),
             ("node_args", strings(&options.nodes.args)),
+            (
+                "differing_options",
+                array(differing.into_iter().map(string)),
+            ),
             // Operations, messages and latency.
             ("ops", int(counts.ops)),
             ("broadcasts", int(broadcasts.map_or(0, |kind| kind.begun))),
@@ -241,8 +250,8 @@ impl ExplainedRun {
         object(counters.map(|(name, count)| (name.as_ref(), Json::Int(*count))))
     }
 
-    /// Whether the run meets each challenge's limits, such as `{"3d":null,"3e":true}`. Figures from
-    /// another network than the challenge's can miss a limit, but cannot meet it.
+    /// Whether the run is within each challenge's limits, such as `{"3d":null,"3e":true}`. Figures
+    /// from another network than the challenge's are never `true`.
     fn limits_json(&self) -> Json<'static> {
         let is_checked = !limits(&self.options).is_empty();
         let best = if is_checked {

@@ -1,5 +1,6 @@
 //! The [result](crate::run::result) of a run as text and as JSON.
 
+mod coverage;
 mod details;
 mod evidence;
 mod faults;

@@ -130,16 +130,31 @@ impl ExplainedRun {
         let is_merged = |index: &usize| find_failed_limit(&findings[*index]).is_some();
         let merged: Vec<usize> = (0..findings.len()).filter(is_merged).collect();
         if let Some((&first, others)) = merged.split_first() {
-            reasons[first].text = self.describe_challenges(&failed);
+            reasons[first].text = self.describe_failed_limits(&failed);
             for &index in others.iter().rev() {
                 reasons.remove(index);
             }
         }
     }
 
-    /// Says which challenges the run meets, and how it misses the others: "meets 3d; misses 3e:
-    /// 23.34 messages per operation, over the limit of 20". `failed` has the checks that fail it.
-    fn describe_challenges(&self, failed: &[Check]) -> String {
+    /// Describes the checks that `failed`. Only the challenges' own run meets or misses them.
+    fn describe_failed_limits(&self, failed: &[Check]) -> String {
+        let mut parts = if self.describe_challenge_needs().is_none() {
+            self.describe_challenges(failed)
+        } else {
+            Vec::from_iter(failed.iter().map(|&check| describe_excesses(&[check])))
+        };
+
+        // This is the value that the `trace` command follows.
+        if let Some(value) = self.late_value.filter(|_| self.is_maximum_explained()) {
+            parts.push(format!("value {value} is among the slowest"));
+        }
+        parts.join("; ")
+    }
+
+    /// Says which challenges the run meets, and how it misses the others: "meets 3d", and "misses
+    /// 3e: 23.34 messages per operation, over the limit of 20".
+    fn describe_challenges(&self, failed: &[Check]) -> Vec<String> {
         let mut parts = Vec::new();
         for challenge in limits(&self.options) {
             if self.outcome_of_challenge(challenge) == Outcome::Pass {
@@ -170,12 +185,7 @@ impl ExplainedRun {
                 describe_excesses(&checks)
             ));
         }
-
-        // This is the value that the `trace` command follows.
-        if let Some(value) = self.late_value.filter(|_| self.is_maximum_explained()) {
-            parts.push(format!("value {value} is among the slowest"));
-        }
-        parts.join("; ")
+        parts
     }
 
     /// Finds the first cause that names a checker's rule that the nodes broke. Inserts a reason

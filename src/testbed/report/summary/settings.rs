@@ -6,6 +6,7 @@ use super::Layout;
 use crate::run::options::{self, Job, Options};
 use crate::support::words::millis;
 use crate::support::words::{list, plural};
+use crate::world::nemesis::FaultType;
 use crate::world::network::Distribution;
 
 fn seconds(time: Duration) -> String {
@@ -92,8 +93,10 @@ fn stalls(options: &Options) -> String {
 /// What executes the run, and with which seed.
 fn mode(options: &Options) -> String {
     let mut seed = format!("seed {}", options.seed);
-    if options.chooses_seed() {
-        seed += ", chosen to separate nodes";
+    match options.seed_goals()[..] {
+        [] => {}
+        [FaultType::Partition] => seed += ", chosen to separate nodes",
+        _ => seed += ", chosen for its faults",
     }
 
     if options.maelstrom {

@@ -149,6 +149,11 @@ impl ExplainedRun {
 
     /// Lists where one node's goroutines are stuck, one place per line.
     pub fn describe_stuck_goroutines(&self) -> Option<String> {
+        // Goroutines that wait for their turn at stdout look like a deadlock.
+        if self.was_testbed_far_behind() {
+            return None;
+        }
+
         // If every request got its reply, a crowd is a pool of workers.
         let max_idle = if self.counts.timeouts.is_empty() {
             usize::MAX

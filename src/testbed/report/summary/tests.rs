@@ -417,8 +417,9 @@ fn a_node_that_batches_for_650_ms_never_passes_3d() {
 
 #[test]
 fn the_test_command_enforces_challenge_limits_only_with_strict() {
-    let options =
-        run_options("test -w broadcast --node-count 25 --rate 100 --latency 100 --bin ./node");
+    let options = run_options(
+        "test -w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100 --bin ./node",
+    );
     let lenient = result(791, &options);
     assert!(lenient.passes());
     let expected = "PASS: meets 3e; no values lost; misses 3d (not enforced by test)\n";
@@ -466,6 +467,7 @@ fn the_faults_table_says_who_was_cut_off() {
         nodes: Vec::new(),
         components: Vec::new(),
         shape: Some(shape),
+        is_separation: false,
         start: Instant::from_millis(1000),
         end: Some(Instant::from_millis(2000)),
         recovery: match kind {
@@ -504,6 +506,7 @@ fn median_recovery_averages_the_middle_two() {
             kind: "one",
             nodes: Vec::new(),
             shape: None,
+            is_separation: false,
             start: Instant::from_millis(0),
             end: None,
             recovery: Recovery::Took(Duration::from_millis(time)),
@@ -680,4 +683,19 @@ fn a_run_that_proves_too_little_shows_its_first_stricter_warning() {
     assert_eq!(run.screen(BRIEF).hidden_warnings, 1);
     run.report(BRIEF).assert_contains("T1 read no integer");
     run.text().assert_contains("T2 read too much");
+}
+
+#[test]
+fn no_goroutines_are_listed_if_the_testbed_was_far_behind() {
+    let dump = "SIGQUIT: quit\n\ngoroutine 7 [sync.Mutex.Lock]:\nsync.(*Mutex).Lock(...)\n\
+                \t/usr/lib/go/src/sync/mutex.go:90\nmain.send()\n\t/home/a/main.go:9 +0x1\n\n";
+    for (backlog_ms, is_listed) in [(900, true), (1000, false)] {
+        let mut diagnosis = Diagnosis::default();
+        diagnosis.read(dump.as_bytes());
+        let mut run = delayed_run();
+        run.result.counts.diagnoses.push(diagnosis);
+        run.result.counts.longest_backlog = Duration::from_millis(backlog_ms);
+
+        assert_eq!(run.text().contains("main.go:9"), is_listed);
+    }
 }

@@ -8,7 +8,7 @@ use crate::explain::ExplainedRun;
 use crate::run::options::Job;
 use crate::run::result::{Outcome, deciding, limits};
 use crate::support::terminal::Style;
-use crate::support::words::{list, plural};
+use crate::support::words::{join, list, plural};
 use crate::world::nemesis::FaultType;
 
 impl Outcome {
@@ -27,16 +27,40 @@ impl ExplainedRun {
     pub(super) fn reasons(&self) -> (String, Vec<Reason>) {
         let ranking = self.ranking();
         let mut reasons = self.reasons_with(ranking.outcome());
-        match ranking.outcome() {
-            Outcome::Pass => (self.describe_success(), reasons),
+        let mut parts = match ranking.outcome() {
+            Outcome::Pass => self.describe_success(),
             Outcome::Inconclusive if ranking.has_only_limits() => {
-                let mut parts: Vec<String> = reasons.into_iter().map(|it| it.text).collect();
-                parts.push(self.describe_guarantee() + &self.describe_faults());
-                (parts.join("; "), Vec::new())
+                let excesses = reasons.drain(..).map(|it| it.text);
+                excesses.chain([self.describe_guarantee()]).collect()
             }
-            Outcome::Inconclusive => (self.describe_delay(), reasons),
-            Outcome::Fail => (reasons.remove(0).text, reasons),
+            Outcome::Inconclusive => vec![self.describe_delay()],
+            Outcome::Fail => vec![reasons.remove(0).text],
+        };
+
+        if self.is_verdict_about_limits() {
+            parts.extend(self.describe_challenge_needs());
         }
+        (parts.join("; "), reasons)
+    }
+
+    /// Whether the run passes, or its verdict is about nothing worse than a limit.
+    pub(super) fn is_verdict_about_limits(&self) -> bool {
+        let ranking = self.ranking();
+        let leading_kind = ranking.kinds().next();
+        !ranking.is_spoilt_by_stalls() && leading_kind.is_none_or(|kind| kind.is_limit())
+    }
+
+    /// Says what the challenges need, if this run shows their limits but has other settings.
+    pub(super) fn describe_challenge_needs(&self) -> Option<String> {
+        let differences = self.options.load_differences();
+        if differences.is_empty() || limits(&self.options).is_empty() {
+            return None;
+        }
+
+        let needs = differences
+            .iter()
+            .map(|(name, value)| format!("{name} {value}"));
+        Some(format!("challenges 3d and 3e need {}", join(needs, " ")))
     }
 
     /// The verdict as a single plain line.
@@ -125,8 +149,8 @@ impl ExplainedRun {
         }
     }
 
-    /// What a passing run has shown.
-    fn describe_success(&self) -> String {
+    /// What a passing run has shown, in clauses.
+    fn describe_success(&self) -> Vec<String> {
         let limits_with = |outcome| {
             let names: Vec<&str> = limits(&self.options)
                 .iter()
@@ -140,16 +164,26 @@ impl ExplainedRun {
             _ => "not required with these settings",
         };
 
-        let mut parts = Vec::new();
-        parts.extend(limits_with(Outcome::Pass).map(|names| format!("meets {names}")));
-        parts.push(self.describe_guarantee() + &self.describe_faults());
-        parts.extend(
-            limits_with(Outcome::Inconclusive)
-                .map(|names| format!("inconclusive for {names} on this busy machine ({why})")),
-        );
-        parts.extend(limits_with(Outcome::Fail).map(|names| format!("misses {names} ({why})")));
+        let mut parts = vec![self.describe_guarantee()];
+        if self.describe_challenge_needs().is_none() {
+            if let Some(names) = limits_with(Outcome::Pass) {
+                parts.insert(0, format!("meets {names}"));
+            }
+            parts.extend(
+                limits_with(Outcome::Inconclusive)
+                    .map(|names| format!("inconclusive for {names} on this busy machine ({why})")),
+            );
+            parts.extend(limits_with(Outcome::Fail).map(|names| format!("misses {names} ({why})")));
+        } else if self.is_over_any_limit() {
+            parts.push(format!("over a limit ({why})"));
+        }
         parts.extend(self.describe_unchecked_limits());
-        parts.join("; ")
+        parts
+    }
+
+    fn is_over_any_limit(&self) -> bool {
+        let checks = self.check_limits(limits(&self.options));
+        checks.iter().any(|check| check.outcome != Outcome::Pass)
     }
 
     /// Says which of its limits `efficient` has not checked, and why.
@@ -175,8 +209,13 @@ impl ExplainedRun {
         is_target_unchecked.then(|| format!("latency target not checked, {why}"))
     }
 
-    /// The guarantee that the workload's checker verified, such as "no duplicate ids".
+    /// What held, and under which faults: "no duplicate ids despite 2 partitions".
     fn describe_guarantee(&self) -> String {
+        self.name_guarantee() + &self.describe_faults()
+    }
+
+    /// The guarantee that the workload's checker verified, such as "no duplicate ids".
+    fn name_guarantee(&self) -> String {
         // Claim no more than Maelstrom would if it ran the test, or if the testbed saw something
         // wrong that Maelstrom's rules allow.
         let has_tolerated_flaws =
@@ -214,16 +253,12 @@ impl ExplainedRun {
         format!("no values lost; all {values} reached all {nodes}")
     }
 
-    /// A suffix such as " despite 6 partitions and 2 kills", matching the fault table; empty if
-    /// there were no faults. Partitions are left out if none separated any nodes, as they prove
-    /// nothing.
+    /// A suffix such as " despite 6 partitions and 2 kills"; empty if no fault hit anything.
     fn describe_faults(&self) -> String {
         let mut counts = Vec::new();
         for fault_type in FaultType::ALL {
-            let faults = self.counts.faults.iter();
-            let count = faults.filter(|it| it.fault_type == fault_type).count();
-            let is_harmless = fault_type == FaultType::Partition && self.counts.separations == 0;
-            if count > 0 && !is_harmless {
+            let count = self.counts.count_hits(fault_type);
+            if count > 0 {
                 counts.push(plural(count, fault_type.name()));
             }
         }

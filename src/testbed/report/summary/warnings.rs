@@ -1,4 +1,4 @@
-//! Warnings about a run that proves less than it seems to.
+//! Collects a run's warnings, and words those about the nodes' behaviour.
 
 use std::time::Duration;
 
@@ -6,9 +6,8 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::run::options::Job;
 use crate::run::result::Metric;
-use crate::support::words::{duration, plural};
+use crate::support::words::plural;
 use crate::workloads::{FindingKind, Rule};
-use crate::world::nemesis::FaultType;
 
 /// How long an ack may take, on top of the round trip. The star's takes one second.
 const MAX_ACK_DELAY: Duration = Duration::from_secs(3);
@@ -50,7 +49,11 @@ impl ExplainedRun {
             warnings.extend(self.describe_missing_last_partition());
         }
         warnings.extend(self.describe_failed_requests());
+        warnings.extend(self.describe_nodes_without_clients());
         warnings.extend(self.warn_about_coverage());
+        if !self.is_verdict_about_limits() {
+            warnings.extend(self.describe_challenge_needs());
+        }
         warnings
     }
 
@@ -80,21 +83,13 @@ impl ExplainedRun {
         }
     }
 
-    /// Warns of a load or of faults that tested less than was asked for.
-    fn warn_about_coverage(&self) -> Vec<String> {
-        let rate = self.describe_slow_clients();
-        let mut warnings = Vec::from_iter(rate.filter(|_| !self.is_low_rate_stated()));
-        warnings.extend(self.describe_harmless_partitions());
-        warnings
-    }
-
     /// Whether requests timed out, and the machine's stalls explain that.
     fn has_timeouts_from_stalls(&self) -> bool {
         self.ranking().delays.replies && !self.counts.timeouts.is_empty()
     }
 
     /// Whether the verdict or a warning describes a delay on Maelstrom, which includes the rate.
-    fn is_low_rate_stated(&self) -> bool {
+    pub(super) fn is_low_rate_stated(&self) -> bool {
         let is_delay_described = self.ranking().is_spoilt_by_stalls()
             || (self.has_timeouts_from_stalls() && !self.fails());
         self.options.maelstrom && is_delay_described
@@ -165,48 +160,6 @@ impl ExplainedRun {
         ))
     }
 
-    /// Warns that the real Maelstrom has no last partition, if the testbed would have ended with one.
-    fn describe_missing_last_partition(&self) -> Option<String> {
-        let options = &self.options;
-        let is_missing = options.maelstrom
-            && options.plan_last_partition().is_some()
-            && options.create_load().profile().has_final_phase;
-        let text = "retransmission was not proved: Maelstrom heals its last partition when the \
-                    requests end. Run without Maelstrom to test it";
-        is_missing.then(|| text.into())
-    }
-
-    /// Warns if partitions were requested, but none separated any nodes, or the last one proves
-    /// little.
-    fn describe_harmless_partitions(&self) -> Option<String> {
-        let options = &self.options;
-        // The real Maelstrom's faults are not counted.
-        let has_partitions =
-            options.faults.types.contains(&FaultType::Partition) && !options.maelstrom;
-        if self.counts.is_minority_unwritten {
-            let text = "the nodes that the last partition cut off got no write meanwhile";
-            return Some(text.into());
-        }
-        if !has_partitions || self.counts.separations > 0 {
-            return None;
-        }
-
-        let advice = if options.nodes.count == 1 {
-            "that takes at least two nodes"
-        } else if options.faults.kind.is_some() {
-            "try another --nemesis-kind"
-        } else if options.job == Job::Test && options.has_seed {
-            "omit --seed to get one that does"
-        } else if matches!(options.job, Job::Challenge(_)) {
-            "try another --seed"
-        } else {
-            "try another --seed or a longer --time-limit"
-        };
-        Some(format!(
-            "no partition separated any nodes from the rest of the cluster; {advice}"
-        ))
-    }
-
     /// Describes a flood that is not already reported as a cause or a reason.
     pub fn describe_flood(&self) -> Option<String> {
         let flood = self.counts.flood.as_ref()?;
@@ -230,43 +183,5 @@ impl ExplainedRun {
         let is_counted = !self.passes() && self.describe_overload().is_some();
         let count = (!is_counted).then(|| format!("{count:.0} messages per operation"));
         self.breakdown.as_ref().map(ToString::to_string).or(count)
-    }
-
-    /// Warns if the clients fell far short of the requested rate, as the run then tests less than
-    /// it seems to: "the clients managed only 36 of the requested 100 ops/s: 9 requests timed out".
-    pub(super) fn describe_slow_clients(&self) -> Option<String> {
-        // A story lists its requests, so it has no rate to keep up.
-        let is_story = !self.options.load.steps.is_empty();
-        if is_story || !self.has_low_load() {
-            return None;
-        }
-
-        let seconds = self.options.load.time_limit.as_secs_f64();
-        let actual_rate = self.counts.ops as f64 / seconds;
-        let requested_rate = self.options.load.rate;
-        let why = self.explain_slow_clients();
-        Some(format!(
-            "the clients managed only {actual_rate:.0} of the requested {requested_rate} ops/s: {why}"
-        ))
-    }
-
-    /// Says what held the clients up: the machine, timeouts, or else slow replies.
-    fn explain_slow_clients(&self) -> String {
-        if self.options.maelstrom && self.is_machine_slowing_clients() {
-            return "the machine is busy, or the nodes are slow".into();
-        }
-
-        let kinds = &self.counts.kinds;
-        let timeouts: usize = kinds.iter().map(|kind| kind.timeouts as usize).sum();
-        if timeouts > 0 {
-            return format!("{} timed out", plural(timeouts, "request"));
-        }
-
-        let times = kinds.iter().flat_map(|kind| &kind.latency);
-        let mean = times.clone().sum::<Duration>() / times.count().max(1) as u32;
-        format!(
-            "each client waits for a reply before its next request, and replies took {} on average",
-            duration(mean)
-        )
     }
 }

@@ -20,7 +20,7 @@ use crate::run::result::{Fault, Recovery};
 use crate::run::spread;
 use crate::support::failure::Failure;
 use crate::support::rng::Rng;
-use crate::world::nemesis::{FaultStart, FaultStep, FaultType, Nemesis, Shape, separates_nodes};
+use crate::world::nemesis::{FaultStart, FaultStep, FaultType, Nemesis, Shape};
 use crate::world::network::DropReason;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -190,12 +190,14 @@ impl Engine<'_> {
             FaultStart::Partition(_, cut) => Some(Shape::of(self.options.nodes.count, cut)),
             FaultStart::Kill(..) | FaultStart::Pause(..) => None,
         };
+        let is_separation = fault.is_separation(self.options.nodes.count);
         let nodes = self.inject_fault(now, fault)?;
         self.counts.faults.push(Fault {
             fault_type,
             kind,
             nodes,
             shape,
+            is_separation,
             components: self.find_components(),
             start: now,
             // The remaining fields are filled in later, as the fault is measured and ends.
@@ -225,11 +227,6 @@ impl Engine<'_> {
                     directions: directions.clone(),
                 };
                 self.recording.record(now, cut)?;
-
-                // Count the partitions that leave some node with no path to another, even indirect.
-                if separates_nodes(self.options.nodes.count, &directions) {
-                    self.counts.separations += 1;
-                }
                 self.transport.cut(directions);
                 Vec::new()
             }

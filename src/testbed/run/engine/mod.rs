@@ -281,6 +281,8 @@ impl<'a> Engine<'a> {
             let event = RunEvent::Backlog(backlog.period.clone());
             self.recording.record(self.host.now(), event)?;
 
+            let length = backlog.period.end - backlog.period.start;
+            self.counts.longest_backlog = self.counts.longest_backlog.max(length);
             self.counts.overload += backlog.work;
             if !backlog.were_nodes_busy {
                 self.counts.backlogs.push(backlog.period);

@@ -87,6 +87,7 @@ impl Engine<'_> {
     /// Ends the load and the random faults.
     pub(super) fn end_load(&mut self, now: Instant) -> Result<(), Failure> {
         self.phase = Phase::Quiet;
+        self.counts.load = self.load_start..now;
         self.recording.record_end(now)?;
         self.clients.is_operation_due = false;
         self.end_random_faults(now)?;

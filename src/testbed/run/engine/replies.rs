@@ -212,6 +212,9 @@ impl Engine<'_> {
         counts.outcomes.ok += 1;
         counts.latency.push(now - operation.begun.time);
         self.last_partition.handle_ok(now, operation);
+        if operation.is_write() {
+            self.counts.writes.push(now);
+        }
 
         // If the nodes hold a set of integers, the history also lists those that a read returned.
         let is_set = entry(self.options.workload).is_set;

@@ -208,6 +208,9 @@ impl Engine<'_> {
         self.load.handle_begin(operation);
         let node = self.clients.node_of(client);
         self.last_partition.handle_begin(node, operation);
+        if !self.load.profile().kinds().any(Kind::may_write) {
+            self.counts.writes.push(operation.begun.time);
+        }
         self.counts.ops += 1;
         self.counts.of(operation.kind).begun += 1;
         Ok(())

@@ -1,4 +1,4 @@
-//! Builds a run's fault schedule, and picks a seed whose partitions actually separate nodes.
+//! Builds a run's fault schedule, and picks a seed whose faults hit something.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use super::{Job, Options};
 use crate::support::rng::Rng;
 use crate::world::nemesis::{FaultType, Kind, LastPartition, Nemesis, separates_nodes};
 
-/// How many seeds `test` tries before giving up on finding one that separates nodes.
+/// How many seeds `test` tries before giving up on finding one whose faults hit something.
 const MAX_SEED_TRIES: u64 = 1000;
 
 impl Options {
@@ -66,32 +66,42 @@ impl Options {
         self.faults.kind.is_none() && (mimics_maelstrom || is_users_node())
     }
 
-    /// Whether to pick a seed whose partitions separate nodes. `test` does this, where possible,
-    /// unless `--seed` is given.
-    pub fn chooses_seed(&self) -> bool {
+    /// The types of fault for which the seed is picked, so that they hit something. `test` does
+    /// this, where possible, unless `--seed` is given.
+    pub fn seed_goals(&self) -> Vec<FaultType> {
+        if self.job != Job::Test || self.has_seed || self.maelstrom {
+            return Vec::new();
+        }
+
         let can_separate = |kind: Kind| {
             let cut = kind.directions(self.nodes.count, &mut Rng::new(self.seed, "nemesis"));
             separates_nodes(self.nodes.count, &cut)
         };
-        self.job == Job::Test
-            && !self.has_seed
-            && !self.maelstrom
-            && self.faults.types.contains(&FaultType::Partition)
-            && Kind::ALL
+        let is_goal = |fault_type: &FaultType| match fault_type {
+            FaultType::Partition => Kind::ALL
                 .into_iter()
                 .filter(|kind| self.faults.kind.is_none_or(|name| name == kind.name()))
-                .any(can_separate)
+                .any(can_separate),
+            FaultType::Kill => true,
+            FaultType::Pause => false,
+        };
+        self.faults.types.iter().copied().filter(is_goal).collect()
     }
 
     /// An endless sequence of seeds for `--test-count`.
     pub(super) fn seeds(&self) -> impl Iterator<Item = u64> {
-        let chooses_seed = self.chooses_seed();
-        let choose = move |from: u64| {
-            (0..MAX_SEED_TRIES)
-                .map(|step| from.wrapping_add(step))
-                .find(|&seed| !chooses_seed || self.separates_nodes_with(seed))
-                .unwrap_or(from)
+        let goals = self.seed_goals();
+        let find = move |from: u64, goals: &[FaultType]| {
+            let mut seeds = (0..MAX_SEED_TRIES).map(|step| from.wrapping_add(step));
+            seeds.find(|&seed| goals.iter().all(|&goal| self.hits_with(goal, seed)))
         };
+        // A short run may have no room for both goals, so the last one is given up first.
+        let choose = move |from: u64| {
+            let mut counts = (1..=goals.len()).rev();
+            let found = counts.find_map(|count| find(from, &goals[..count]));
+            found.unwrap_or(from)
+        };
+
         // Maelstrom has no seed.
         let step = u64::from(!self.maelstrom);
         std::iter::successors(Some(choose(self.seed)), move |seed| {
@@ -99,12 +109,19 @@ impl Options {
         })
     }
 
-    /// Whether this seed separates nodes for long enough to matter. A partition that begins just
-    /// before the load ends does not.
-    fn separates_nodes_with(&self, seed: u64) -> bool {
-        let min_duration = self.faults.interval.min(self.load.time_limit) / 2;
-        self.create_nemesis(seed)
-            .separations(self.nodes.count, self.load.time_limit)
-            .any(|span| span.end - span.start >= min_duration)
+    /// Whether this seed leaves enough time for writes that a fault of this type can hit: while a
+    /// partition separates nodes, or before a kill, with all nodes up.
+    fn hits_with(&self, fault_type: FaultType, seed: u64) -> bool {
+        let (nodes, load) = (self.nodes.count, self.load.time_limit);
+        let enough = self.faults.interval.min(load) / 2;
+        let mut faults = self.create_nemesis(seed).simulate(fault_type, nodes, load);
+
+        if fault_type == FaultType::Partition {
+            return faults.any(|(fault, span)| {
+                fault.is_separation(nodes) && span.end - span.start >= enough
+            });
+        }
+        let mut up_since = Duration::ZERO;
+        faults.any(|(_, span)| span.start - std::mem::replace(&mut up_since, span.end) >= enough)
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use hubcast::config::Config;
 use hubcast::tree;
 
-use super::{Job, Options, node_config};
+use super::{Concurrency, Job, Options, node_config};
 use crate::nodes::stalls;
 use crate::world::network::Distribution;
 
@@ -54,6 +54,33 @@ impl Options {
         ];
         let differing = differences.into_iter().filter(|(_, differs)| *differs);
         differing.map(|(name, _)| name).collect()
+    }
+
+    /// The options in which the nodes or the load differ from those of challenges 3d and 3e, each
+    /// with the challenges' value. Such a run can compare its figures with their limits, but it
+    /// neither meets nor misses them.
+    pub fn load_differences(&self) -> Vec<(&'static str, String)> {
+        let Options { nodes, load, .. } = Options::new(Job::Efficient);
+        let seconds = |time: Duration| time.as_secs().to_string();
+        let same_clients = [load.concurrency, Concurrency::All(nodes.count)];
+
+        let mut differences = Vec::new();
+        if self.nodes.count != nodes.count {
+            differences.push(("--node-count", nodes.count.to_string()));
+        }
+        if !same_clients.contains(&self.load.concurrency) {
+            differences.push(("--concurrency", load.concurrency.name()));
+        }
+        if self.load.rate != load.rate {
+            differences.push(("--rate", load.rate.to_string()));
+        }
+        if self.load.time_limit != load.time_limit {
+            differences.push(("--time-limit", seconds(load.time_limit)));
+        }
+        if self.load.quiet != load.quiet {
+            differences.push(("--quiet", seconds(load.quiet)));
+        }
+        differences
     }
 
     /// Whether the nodes or the load have non-default settings. If so, only challenge 3e's limits

@@ -149,7 +149,7 @@ impl Options {
     }
 
     /// The options for run `index` of `--test-count`, counting from 0. Each run has its own seed,
-    /// and `test` may [skip seeds](Options::chooses_seed).
+    /// and `test` may [skip seeds](Options::seed_goals).
     pub fn nth_run(&self, index: u64) -> Options {
         Options {
             test_count: 1,

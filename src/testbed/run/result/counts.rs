@@ -136,6 +136,8 @@ pub struct Fault {
     pub nodes: Vec<usize>,
     /// Who was cut off; `None` unless this is a partition.
     pub shape: Option<Shape>,
+    /// Whether it is a partition that [separates nodes](crate::world::nemesis::separates_nodes).
+    pub is_separation: bool,
     /// The [groups of nodes](crate::run::spread) that could still reach each other.
     pub components: Vec<BTreeSet<usize>>,
     pub start: Instant,
@@ -184,6 +186,8 @@ pub struct Timeout {
 pub struct Counts {
     /// The Unix time at which the run's clock was at zero.
     pub started: Duration,
+    /// The period in which the clients began operations.
+    pub load: Range<Instant>,
     /// How many client operations began, including final requests.
     pub ops: u64,
     /// The operations that timed out, in that order.
@@ -201,8 +205,8 @@ pub struct Counts {
     pub links: BTreeMap<String, i64>,
     /// In chronological order.
     pub faults: Vec<Fault>,
-    /// How many partitions [separated nodes](crate::world::nemesis::separates_nodes).
-    pub separations: usize,
+    /// When each write succeeded. In a workload without writes, when each request was sent.
+    pub writes: Vec<Instant>,
     /// Whether no write was sent to the nodes that the last partition cut off.
     pub is_minority_unwritten: bool,
     /// For each (source, destination), the first and last retransmission since the quiet period
@@ -216,6 +220,8 @@ pub struct Counts {
     /// The periods when the testbed could not keep up with the nodes' output, although they left
     /// it enough CPU time.
     pub backlogs: Vec<Range<Instant>>,
+    /// The longest that the testbed was behind with that output, whoever kept the CPUs busy.
+    pub longest_backlog: Duration,
     /// For how long the testbed worked on the nodes' output without catching up.
     pub overload: Duration,
     /// A sentence about output without a line break, if a node with timeouts left any at the end.
@@ -253,6 +259,25 @@ impl Counts {
             .iter()
             .filter(|it| it.fault_type == FaultType::Kill);
         kills.any(|kill| kill.start <= time && !kill.nodes.is_empty())
+    }
+
+    /// The partitions that separated nodes.
+    pub fn separations(&self) -> impl Iterator<Item = &Fault> {
+        self.faults.iter().filter(|fault| fault.is_separation)
+    }
+
+    /// How many faults of this type hit something. A partition must cut a link, and none counts
+    /// unless one separated nodes. Before the first write, a killed node has nothing to lose.
+    pub fn count_hits(&self, fault_type: FaultType) -> usize {
+        let has_separation = self.separations().next().is_some();
+        let has_hit = |fault: &&Fault| match fault_type {
+            FaultType::Partition => has_separation && fault.shape != Some(Shape::Links(0)),
+            FaultType::Kill => self.writes.first().is_some_and(|&at| at < fault.start),
+            FaultType::Pause => !fault.nodes.is_empty(),
+        };
+
+        let faults = self.faults.iter().filter(|it| it.fault_type == fault_type);
+        faults.filter(has_hit).count()
     }
 
     /// The counts for one kind of operation.

@@ -12,7 +12,8 @@
 //! - **Data.** They explain missing data if they got a node ignored, or lasted into the final
 //!   reads. After an earlier stall, a correct node has time to catch up.
 //!
-//! The real Maelstrom measures no stalls, so a low rate of requests stands in for them.
+//! The real Maelstrom measures no stalls, so a low rate of requests stands in for them. Its figures
+//! then say little, and so do those of a testbed that was [starved](RunResult::is_testbed_starved).
 
 use std::ops::Range;
 use std::time::Duration;
@@ -205,18 +206,39 @@ impl RunResult {
     /// `measured` one.
     pub(super) fn best_case(&self, metric: Metric, measured: f64) -> f64 {
         let operations = self.counts.ops as f64;
-        let is_busy = self.options.maelstrom && self.is_machine_slowing_clients();
+        let is_busy_maelstrom = self.options.maelstrom && self.is_machine_slowing_clients();
+        let is_busy = is_busy_maelstrom || self.is_testbed_starved();
+        let from_stalls = self.counts.messages_from_stalls as f64 / operations.max(1.0);
         match metric {
             // Nodes that send on a timer would have sent no more for the full load.
-            Metric::Messages if is_busy => measured * operations / self.requested_operations(),
-            Metric::Messages => {
-                measured - self.counts.messages_from_stalls as f64 / operations.max(1.0)
+            Metric::Messages if is_busy => {
+                (measured * operations / self.requested_operations()).min(measured - from_stalls)
             }
+            Metric::Messages => measured - from_stalls,
             _ if is_busy => 0.0,
             _ if self.counts.stalls.is_empty() => measured,
             Metric::Median => self.stall_effect().best_median(&self.verdict.stable) as f64,
             _ => self.stall_effect().best_maximum(&self.verdict.stable) as f64,
         }
+    }
+
+    /// Whether the testbed stalled for a quarter of the load, through no fault of the nodes.
+    pub fn is_testbed_starved(&self) -> bool {
+        let counts = &self.counts;
+        let load = &counts.load;
+        let own_stalls = counts.stalls.iter().filter(|stall| stall.node.is_none());
+        let in_load = |stall: &Stall| stall.time.saturating_sub(stall.end - load.end);
+        let stalled: Duration = own_stalls.map(in_load).sum();
+
+        let are_nodes_bound = counts.cpu.as_ref().is_some_and(|cpu| cpu.is_bottleneck());
+        let is_long = !load.is_empty() && stalled >= (load.end - load.start) / 4;
+        is_long && !are_nodes_bound && counts.flood.is_none()
+    }
+
+    /// Whether the nodes may have been blocked for long, writing output that the testbed was late
+    /// to read.
+    pub fn was_testbed_far_behind(&self) -> bool {
+        self.counts.longest_backlog.max(self.counts.overload) >= LONG_DELAY
     }
 
     /// Whether the clients fell far short of the rate, even allowing for the time that they spent

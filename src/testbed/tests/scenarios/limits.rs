@@ -3,13 +3,16 @@
 use std::fs;
 use std::time::Duration;
 
+use hubcast::time::Instant;
+
 use crate::explain::ExplainedRun;
 use crate::nodes::cpu::{CpuUsage, NodeUsage};
+use crate::nodes::stalls::Stall;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::report::summary::Layout;
 use crate::run::options::Job;
-use crate::run::result::{Finding, Quantiles, RunResult};
+use crate::run::result::{Finding, Outcome, Quantiles, RunResult};
 use crate::run::{ProgressLine, run_virtual};
 use crate::test_text::Text;
 use crate::tests::{in_scratch_dir, parse_run};
@@ -30,7 +33,7 @@ fn run_edited(args: &str, edit: impl FnOnce(&mut RunResult)) -> ExplainedRun {
 fn a_long_route_is_shown_with_the_topology() {
     let run = run_edited("--bin flood --topology line --time-limit 10", |_| ());
     run.verdict_line()
-        .assert_starts_with("FAIL: misses 3d and 3e: median latency of ");
+        .assert_starts_with("FAIL: median latency of ");
     run.missed_limits[0].assert_contains_all(&[
         " is typical: ",
         " 0.0 ms held",
@@ -41,6 +44,7 @@ fn a_long_route_is_shown_with_the_topology() {
 #[test]
 fn a_run_that_meets_one_challenge_says_so() {
     let run = run_edited("--bin flood --topology tree4", |result| {
+        result.options.load.time_limit = Duration::from_secs(20);
         result.messages_per_op = Some(23.34);
         result.stable_latency = Some(Quantiles::from_array([300; 5]));
     });
@@ -102,12 +106,11 @@ fn find_overload_line(run: &ExplainedRun) -> Option<String> {
 }
 
 /// A run of `flood` in which each hop's 100 ms are `wire_ms` on the wire, and the rest is ours.
-fn run_with_delay(wire_ms: u64, edit: impl FnOnce(&mut RunResult)) -> ExplainedRun {
+fn run_with_delay(wire_ms: u64) -> ExplainedRun {
     let options = parse_run("efficient --virtual --time-limit 4 --bin flood --topology line");
     in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
-        let (mut result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
-        edit(&mut result);
+        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
 
         let path = dir.join("messages.jsonl");
         let text = fs::read_to_string(&path).unwrap();
@@ -115,20 +118,6 @@ fn run_with_delay(wire_ms: u64, edit: impl FnOnce(&mut RunResult)) -> ExplainedR
         fs::write(path, text.replace(r#""recv","#, &late)).unwrap();
         ExplainedRun::new(result, dir)
     })
-}
-
-#[test]
-fn near_misses_do_not_excuse_the_slowest_value() {
-    let run = run_with_delay(99, |result| {
-        result.messages_per_op = Some(1.0);
-        result.stable_latency = Some(Quantiles::from_array([300, 300, 603, 603, 1500]));
-        for value in &mut result.verdict.stable {
-            value.latency = Duration::from_millis(603);
-        }
-        result.verdict.stable[0].latency = Duration::from_millis(1500);
-    });
-    assert_eq!(run.late_value, Some(run.verdict.stable[0].value));
-    run.missed_limits[0].assert_contains("--topology");
 }
 
 #[test]
@@ -146,27 +135,76 @@ fn waiting_in_a_simulated_inbox_is_not_the_testbeds_delay() {
 }
 
 #[test]
-fn a_miss_that_the_testbed_explains_gets_no_advice() {
-    for (wire_ms, is_advised) in [(99, true), (1, false)] {
-        let run = run_with_delay(wire_ms, |_| ());
-        let text = run.missed_limits.concat();
-        text.assert_contains("testbed");
-        assert_eq!(text.contains("--topology"), is_advised, "{text}");
-        assert!(run.fails());
+fn late_deliveries_are_named_but_excuse_nothing() {
+    let run = run_with_delay(1);
+    run.missed_limits[0].assert_contains_all(&["waiting for the testbed", "--topology"]);
+    assert!(run.fails());
+}
+
+/// A run of a slow `flood` in which the testbed stalls for 20 ms, `count` times from `start_ms` on.
+fn run_with_stalls(start_ms: u64, count: u64, edit: impl FnOnce(&mut RunResult)) -> ExplainedRun {
+    run_edited("--bin flood --topology line --time-limit 4", |result| {
+        let stall = |index| Stall {
+            node: None,
+            end: Instant::from_millis(start_ms + 40 * index),
+            time: Duration::from_millis(20),
+        };
+        result.counts.stalls = (1..=count).map(stall).collect();
+        result.messages_per_op = Some(12.0);
+        edit(result);
+    })
+}
+
+#[test]
+fn a_testbed_that_stalls_for_a_quarter_of_the_load_measures_nothing() {
+    let starved = run_with_stalls(0, 50, |_| ());
+    assert_eq!(starved.outcome(), Outcome::Inconclusive);
+    assert!(starved.exits_successfully() && starved.missed_limits.is_empty());
+
+    for measured in [
+        run_with_stalls(0, 49, |_| ()),
+        run_with_stalls(3000, 90, |_| ()),
+    ] {
+        assert_eq!(measured.outcome(), Outcome::Fail);
+        measured.missed_limits[0].assert_contains(" is typical: ");
+    }
+}
+
+#[test]
+fn a_starved_testbed_excuses_only_the_messages_of_a_lower_load() {
+    for (ops, outcome) in [(100, Outcome::Inconclusive), (400, Outcome::Fail)] {
+        let run = run_with_stalls(0, 50, |result| {
+            (result.counts.ops, result.messages_per_op) = (ops, Some(60.0));
+        });
+        assert_eq!(run.outcome(), outcome);
+        assert!(!run.exits_successfully());
+    }
+}
+
+#[test]
+fn a_starved_testbed_excuses_no_busy_node_and_no_lost_value() {
+    let busy = run_with_stalls(0, 50, |result| result.counts.cpu = Some(cpu_usage(1)));
+    let lossy = run_with_stalls(0, 50, |result| {
+        let lost = Finding::new(FindingKind::MissingData, "a value was lost");
+        result.problems.push(lost);
+    });
+    assert_eq!([busy.outcome(), lossy.outcome()], [Outcome::Fail; 2]);
+}
+
+/// Each of 25 nodes has computed for this many `seconds` of 12, on two CPUs.
+fn cpu_usage(seconds: u64) -> CpuUsage {
+    let (used, waited) = (Duration::from_secs(seconds), Duration::ZERO);
+    CpuUsage {
+        nodes: vec![NodeUsage { used, waited }; 25],
+        elapsed: Duration::from_secs(12),
+        processors: 2,
     }
 }
 
 #[test]
 fn full_cpus_follow_the_verdict() {
     for seconds in [0, 1] {
-        let run = run_without_final_reads(|result| {
-            let (used, waited) = (Duration::from_secs(seconds), Duration::ZERO);
-            result.counts.cpu = Some(CpuUsage {
-                nodes: vec![NodeUsage { used, waited }; 25],
-                elapsed: Duration::from_secs(12),
-                processors: 2,
-            });
-        });
+        let run = run_without_final_reads(|result| result.counts.cpu = Some(cpu_usage(seconds)));
         assert_eq!(leading_kind(&run), FindingKind::NoFinalReply);
         let line = find_overload_line(&run).unwrap_or_default();
         assert_eq!(line.contains("25.0 s"), seconds > 0);

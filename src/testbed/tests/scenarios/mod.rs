@@ -7,6 +7,7 @@
 //! $ cargo test --bin testbed scenarios -- --include-ignored --nocapture
 //! ```
 
+mod claims;
 mod deadline;
 mod failover;
 mod limits;

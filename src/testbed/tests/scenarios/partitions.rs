@@ -109,7 +109,7 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
                     correct.passes(),
                     "challenge {id} should pass with `--seed {seed} {bin}`, got: {verdict}"
                 );
-                let count = correct.counts.separations;
+                let count = correct.counts.separations().count();
                 assert_eq!(count, 2, "{id} should have two partitions with seed {seed}");
             }
         }
@@ -228,7 +228,10 @@ fn test_command_picks_distinct_seeds_that_separate_nodes() {
 #[ignore = "slow: ./run.sh test-long"]
 fn an_explicit_seed_is_kept_even_if_it_separates_no_nodes() {
     let result = run_built_in(&parse(Job::Test, &format!("{TEST} --seed 1")).nth_run(0));
-    assert_eq!((result.options.seed, result.counts.separations), (1, 0));
+    assert_eq!(
+        (result.options.seed, result.counts.separations().count()),
+        (1, 0)
+    );
     assert!(result.passes() && has_warning(&result, "no partition separated any nodes"));
     result.verdict_line().assert_lacks("despite");
 }
@@ -256,7 +259,7 @@ fn partition_count_in_the_verdict_matches_the_table() {
         .take_while(|row| !row.is_empty() && !row.starts_with("interrupted"))
         .count();
     assert!(
-        result.counts.separations < count,
+        result.counts.separations().count() < count,
         "a ring should not count as a separation: {text}"
     );
     text.assert_contains(&format!("despite {count} partitions"));

@@ -87,6 +87,11 @@ impl FaultStart {
             FaultStart::Kill(victims, _) | FaultStart::Pause(victims, _) => victims.name(),
         }
     }
+
+    /// Whether this is a partition that [separates](separates_nodes) any of `nodes` nodes.
+    pub fn is_separation(&self, nodes: usize) -> bool {
+        matches!(self, FaultStart::Partition(_, cut) if separates_nodes(nodes, cut))
+    }
 }
 
 /// One entry of the fault schedule. At most one fault of each type is active at a time.
@@ -197,51 +202,37 @@ impl Nemesis {
         self
     }
 
-    /// Simulates the schedule for a load of this length. Yields the time span of each partition
-    /// that [separates nodes](separates_nodes), measured from the start of the load.
-    pub fn separations(
+    /// Simulates the schedule for a `load` of this length, without running any nodes. Yields each
+    /// fault of this type with its time span, measured from the start of the load.
+    pub fn simulate(
         mut self,
+        fault_type: FaultType,
         nodes: usize,
         load: Duration,
-    ) -> impl Iterator<Item = Range<Duration>> {
+    ) -> impl Iterator<Item = (FaultStart, Range<Duration>)> {
         let mut clock = Duration::ZERO;
-        std::iter::from_fn(move || self.next_separation(nodes, load, &mut clock))
-    }
+        std::iter::from_fn(move || {
+            let mut begun = None;
+            while clock < load {
+                // A real run draws the pause first and the step second. The random numbers must be
+                // drawn in the same order here, or the faults would differ from that run's.
+                let now = clock;
+                clock += self.draw_pause();
 
-    /// Simulates the random schedule of faults, without running any nodes, and returns the time
-    /// span of the next partition that [separates nodes](separates_nodes). Returns `None` if there
-    /// is no further such partition.
-    ///
-    /// `load` is how long the clients send requests, and the schedule ends there. `clock` is when
-    /// the next step (the start or end of a fault) is due, and advances with each step.
-    fn next_separation(
-        &mut self,
-        nodes: usize,
-        load: Duration,
-        clock: &mut Duration,
-    ) -> Option<Range<Duration>> {
-        let mut separated_since = None;
-        while *clock < load {
-            // A real run draws the pause first and the step second. The random numbers must be
-            // drawn in the same order here, or the faults would differ from that run's.
-            let now = *clock;
-            *clock += self.draw_pause();
-
-            match self.next_step(nodes) {
-                FaultStep::Begin(FaultStart::Partition(_, cut)) => {
-                    separated_since = separates_nodes(nodes, &cut).then_some(now);
-                }
-                FaultStep::End(FaultType::Partition) => {
-                    if let Some(start) = separated_since {
-                        return Some(start..now);
+                match self.next_step(nodes) {
+                    FaultStep::Begin(fault) if fault.fault_type() == fault_type => {
+                        begun = Some((fault, now));
                     }
+                    FaultStep::End(ended) if ended == fault_type => {
+                        return begun.map(|(fault, start)| (fault, start..now));
+                    }
+                    _ => {}
                 }
-                _ => {}
             }
-        }
 
-        // A partition that is still active ends with the load.
-        separated_since.map(|start| start..load)
+            // A fault that is still active ends with the load.
+            begun.map(|(fault, start)| (fault, start..load))
+        })
     }
 
     /// Draws the time until the next step.

@@ -29,12 +29,17 @@ pub struct Journey {
 }
 
 impl Values<'_> {
-    /// The journey with the median stable latency, of those of these `values` that can be followed
-    /// to every node; `None` if there are none.
+    /// A journey with about the median stable latency, of those of these `values` that can be
+    /// followed to every node; `None` if there are none.
     pub fn find_typical_journey(&self, values: &[StableItem]) -> Option<Journey> {
         let mut journeys = Vec::from_iter(values.iter().filter_map(|it| self.follow(*it)));
         journeys.sort_by_key(|it| (it.value.latency, it.on_wire + it.held));
-        journeys.get(journeys.len() / 2).copied()
+
+        // The very middle one may have met a stall, so take one with the usual delay of ours.
+        let (middle, reach) = (journeys.len() / 2, journeys.len() / 50);
+        let around = journeys.get_mut(middle - reach..=middle + reach)?;
+        around.sort_by_key(|it| it.in_testbed);
+        Some(around[reach])
     }
 
     fn follow(&self, value: StableItem) -> Option<Journey> {
@@ -180,22 +185,25 @@ mod tests {
     }
 
     #[test]
-    fn a_stall_within_a_backlog_is_left_out_only_once() {
+    fn a_hold_loses_only_the_delay_that_touches_its_send() {
         let files = files(&record([&[(300, "n1 n0"), (300, "n1 n2")]; 3]));
         let mut run = files.parse();
         let at = Instant::from_millis;
-        run.backlogs = vec![at(5100)..at(5200)];
+        run.backlogs = vec![at(5020)..at(5120)];
         run.stalls = vec![Stall {
             node: None,
-            end: at(5190),
-            time: Duration::from_millis(40),
+            end: at(5250),
+            time: Duration::from_millis(30),
         }];
 
-        let [start, end] = [5000, 5300].map(|time| Mark {
-            time: at(time),
-            index: 0,
-        });
-        assert_eq!(run.time_held(start, end).as_millis(), 200);
+        let held = |sent| {
+            let [start, sent] = [5000, sent].map(|time| Mark {
+                time: at(time),
+                index: 0,
+            });
+            run.time_held(start, sent).as_millis()
+        };
+        assert_eq!([5100, 5150, 5252, 5300].map(held), [20, 150, 180, 300]);
     }
 
     #[test]

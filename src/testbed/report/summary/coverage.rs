@@ -1,0 +1,145 @@
+//! Warnings about a load or faults that tested less than they seem to.
+
+use std::time::Duration;
+
+use crate::explain::ExplainedRun;
+use crate::run::options::Job;
+use crate::run::result::Fault;
+use crate::support::words::{duration, plural};
+use crate::workloads::entry;
+use crate::world::nemesis::FaultType;
+
+/// How many hops a value may take to reach a cut. Opposite corners of 25 nodes' grid are 8 apart.
+const MAX_HOPS: u32 = 8;
+
+impl ExplainedRun {
+    /// Warns of a low rate, and of faults that hit too little.
+    pub(super) fn warn_about_coverage(&self) -> Vec<String> {
+        let rate = self.describe_slow_clients();
+        let mut warnings = Vec::from_iter(rate.filter(|_| !self.is_low_rate_stated()));
+        warnings.extend(self.describe_harmless_partitions());
+        warnings.extend(self.describe_harmless_kills());
+        warnings
+    }
+
+    /// Warns that some nodes got no operation, and so no final read either.
+    pub(super) fn describe_nodes_without_clients(&self) -> Option<String> {
+        let (clients, nodes) = (self.options.clients(), self.options.nodes.count);
+        (clients < nodes).then(|| {
+            format!(
+                "only {clients} of the {nodes} nodes had a client, so the rest went unchecked; \
+                 try --concurrency 1n"
+            )
+        })
+    }
+
+    /// Warns that the real Maelstrom has no last partition, if the testbed would have ended with one.
+    pub(super) fn describe_missing_last_partition(&self) -> Option<String> {
+        let options = &self.options;
+        let is_missing = options.maelstrom
+            && options.plan_last_partition().is_some()
+            && options.create_load().profile().has_final_phase;
+        let text = "retransmission was not proved: Maelstrom heals its last partition when the \
+                    requests end. Run without Maelstrom to test it";
+        is_missing.then(|| text.into())
+    }
+
+    /// Warns if partitions were requested, but none separated any nodes, or no write met one.
+    fn describe_harmless_partitions(&self) -> Option<String> {
+        let (options, counts) = (&self.options, &self.counts);
+        if counts.is_minority_unwritten {
+            let text = "the nodes that the last partition cut off got no write meanwhile";
+            return Some(text.into());
+        }
+        // The real Maelstrom's faults are not counted.
+        if !options.faults.types.contains(&FaultType::Partition) || options.maelstrom {
+            return None;
+        }
+
+        if counts.separations().next().is_none() {
+            let advice = if options.nodes.count == 1 {
+                "that takes at least two nodes"
+            } else if options.faults.kind.is_some() {
+                "try another --nemesis-kind"
+            } else {
+                self.suggest_seed()
+            };
+            return Some(format!(
+                "no partition separated any nodes from the rest of the cluster; {advice}"
+            ));
+        }
+
+        let is_tested = counts.separations().any(|it| self.has_stopped_value(it));
+        let text = "no value came early enough in a partition to need retransmission; raise \
+                    --rate or --nemesis-interval";
+        (entry(options.workload).is_set && !is_tested).then(|| text.into())
+    }
+
+    /// Whether a value was written during this `separation`, in time to reach the cut. A later one
+    /// may just be in flight until the partition heals.
+    fn has_stopped_value(&self, separation: &Fault) -> bool {
+        let hops = MAX_HOPS.min(self.options.nodes.count as u32 - 1);
+        let trip = self.options.network.latency * hops;
+
+        let writes = &self.counts.writes;
+        let first = writes.get(writes.partition_point(|&at| at < separation.start));
+        first.is_some_and(|&at| separation.end.is_none_or(|end| at + trip < end))
+    }
+
+    /// Warns if nodes were killed, but only before the first write.
+    fn describe_harmless_kills(&self) -> Option<String> {
+        let counts = &self.counts;
+        let is_harmless = self.options.faults.types.contains(&FaultType::Kill)
+            && counts.has_kill_by(counts.final_start)
+            && counts.count_hits(FaultType::Kill) == 0;
+        let advice = self.suggest_seed();
+        is_harmless.then(|| format!("no killed node had anything to lose yet; {advice}"))
+    }
+
+    /// How to get faults that hit something.
+    fn suggest_seed(&self) -> &'static str {
+        match self.options.job {
+            Job::Test if self.options.has_seed => "omit --seed to have a better one chosen",
+            Job::Challenge(_) => "try another --seed",
+            _ => "try another --seed or a longer --time-limit",
+        }
+    }
+
+    /// Warns if the clients fell far short of the requested rate, as the run then tests less than
+    /// it seems to: "the clients managed only 36 of the requested 100 ops/s: 9 requests timed out".
+    pub(super) fn describe_slow_clients(&self) -> Option<String> {
+        // A story lists its requests, so it has no rate to keep up.
+        let is_story = !self.options.load.steps.is_empty();
+        if is_story || !self.has_low_load() {
+            return None;
+        }
+
+        let seconds = self.options.load.time_limit.as_secs_f64();
+        let actual_rate = self.counts.ops as f64 / seconds;
+        let requested_rate = self.options.load.rate;
+        let why = self.explain_slow_clients();
+        Some(format!(
+            "the clients managed only {actual_rate:.0} of the requested {requested_rate} ops/s: {why}"
+        ))
+    }
+
+    /// Says what held the clients up: the machine, timeouts, or else slow replies.
+    fn explain_slow_clients(&self) -> String {
+        if self.options.maelstrom && self.is_machine_slowing_clients() {
+            return "the machine is busy, or the nodes are slow".into();
+        }
+
+        let kinds = &self.counts.kinds;
+        let timeouts: usize = kinds.iter().map(|kind| kind.timeouts as usize).sum();
+        if timeouts > 0 {
+            return format!("{} timed out", plural(timeouts, "request"));
+        }
+
+        let times = kinds.iter().flat_map(|kind| &kind.latency);
+        let mean = times.clone().sum::<Duration>() / times.count().max(1) as u32;
+        format!(
+            "each client waits for a reply before its next request, and replies took {} on average",
+            duration(mean)
+        )
+    }
+}

@@ -1,0 +1,206 @@
+//! A verdict claims only what its run has tested, whatever the options.
+//!
+//! The flood misses both challenges and never retries, and the star does not survive a restart. So
+//! a run that says otherwise has tested too little, and must admit it.
+
+use std::ops::Range;
+
+use crate::explain::ExplainedRun;
+use crate::recording::writer::Recording;
+use crate::report::summary::Layout;
+use crate::run::{ProgressLine, run_virtual};
+use crate::support::rng::Rng;
+use crate::test_size::full_or_reduced;
+use crate::test_text::Text;
+use crate::tests::{in_scratch_dir, parse_run};
+use crate::world::nemesis::FaultType;
+
+const COMMANDS: [&str; 6] = [
+    "efficient --bin flood",
+    "test -w broadcast --time-limit 20 --rate 10 --latency 100 --bin flood",
+    "partition --bin flood",
+    "test -w broadcast --time-limit 20 --rate 10 --nemesis partition --bin flood",
+    "crash --bin star",
+    "test -w broadcast --time-limit 20 --rate 10 --nemesis kill --bin star",
+];
+
+const OPTIONS: [(&str, &[&str]); 8] = [
+    ("--node-count", &["1", "2", "3", "5", "10"]),
+    ("--rate", &["1", "5", "10", "50"]),
+    ("--time-limit", &["1", "3", "5", "10"]),
+    ("--concurrency", &["1", "2", "2n"]),
+    ("--latency", &["0", "10", "100", "500"]),
+    ("--quiet", &["2", "5", "20"]),
+    ("--nemesis-interval", &["1", "5", "30"]),
+    ("--seed", &["1", "2", "3", "4", "5", "6", "7", "8"]),
+];
+
+fn run(line: &str) -> ExplainedRun {
+    let options = parse_run(&format!("{line} --virtual")).nth_run(0);
+    in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+        ExplainedRun::new(result, dir)
+    })
+}
+
+/// The screen without `--verbose`, with each sentence on one line.
+fn screen(run: &ExplainedRun) -> String {
+    run.report(Layout {
+        is_verbose: false,
+        ..Layout::FILE
+    })
+}
+
+/// A command with one to three options.
+fn draw_line(seed: u64) -> String {
+    let mut rng = Rng::new(seed, "options");
+    let mut line = COMMANDS[seed as usize % COMMANDS.len()].to_owned();
+    let mut options = OPTIONS;
+    rng.shuffle(&mut options);
+    for (name, values) in &options[..=rng.below(3) as usize] {
+        let value = values[rng.below(values.len() as u64) as usize];
+        line += &format!(" {name} {value}");
+    }
+    line
+}
+
+fn check_claims(seeds: Range<u64>) {
+    let mut overclaims = Vec::new();
+    for seed in seeds {
+        let line = draw_line(seed);
+        let run = run(&line);
+
+        let verdict = run.verdict_line();
+        let has_survived = verdict
+            .split_once(" despite ")
+            .is_some_and(|(_, faults)| faults.contains("kill") || line.contains("flood"));
+        if verdict.contains("meets") || (has_survived && run.warnings().is_empty()) {
+            overclaims.push(format!("seed {seed}: {line} --virtual\n  {verdict}"));
+        }
+    }
+    assert!(overclaims.is_empty(), "{}", overclaims.join("\n"));
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn no_ordinary_options_make_a_verdict_claim_too_much() {
+    check_claims(full_or_reduced(0..600, 0..48));
+}
+
+const SMALL: &str = "--node-count 3 --rate 50 --time-limit 4";
+
+#[test]
+fn another_load_is_told_what_the_challenges_need() {
+    let needs = "--node-count 25 --rate 100 --time-limit 20";
+    for (command, label) in [
+        ("efficient --bin flood", "PASS"),
+        ("test -w broadcast --latency 100 --bin star", "PASS"),
+        ("efficient --within-ms 9000", "FAIL"),
+    ] {
+        let run = run(&format!("{command} {SMALL}"));
+        let verdict = run.verdict_line();
+        verdict.assert_starts_with(label);
+        verdict.assert_ends_with(needs);
+        assert!(!verdict.contains("meets") && !verdict.contains("misses"));
+        assert_eq!(screen(&run).matches(needs).count(), 1);
+
+        let json = r#""differing_options":["--node-count","--rate","--time-limit"]"#;
+        run.to_json().to_string().assert_contains(json);
+    }
+}
+
+#[test]
+fn a_failure_with_another_load_names_each_figure_and_its_limit() {
+    let mut run = run(&format!("efficient --bin flood {SMALL}"));
+    run.result.messages_per_op = Some(34.0);
+    run.result.stable_latency.as_mut().unwrap().max = 2500;
+    run.verdict_line()
+        .assert_contains_all(&["34.00", "of 20;", "2500 ms", "2000 ms"]);
+}
+
+#[test]
+fn a_run_that_loses_values_still_says_what_the_challenges_need() {
+    let run = run(&format!("efficient --bin star {SMALL} --quiet 0"));
+    assert!(!run.verdict.lost.is_empty());
+    screen(&run).assert_contains("--quiet 10");
+}
+
+#[test]
+fn only_the_load_and_the_cluster_can_differ_from_the_challenges() {
+    let names = |args: &str| {
+        let differences = parse_run(&format!("efficient {args}")).load_differences();
+        Vec::from_iter(differences.into_iter().map(|(name, _)| name))
+    };
+    for free in [
+        "--seed 3 --topology line --virtual --accidents yes -- --hubs 2",
+        "--concurrency 25 --maelstrom",
+    ] {
+        assert!(names(free).is_empty(), "with {free}");
+    }
+    assert_eq!(names("--concurrency 2n"), ["--concurrency"]);
+    assert_eq!(names("--quiet 11"), ["--quiet"]);
+    assert_eq!(
+        names("--node-count 5 --concurrency 5"),
+        ["--node-count", "--concurrency"]
+    );
+}
+
+#[test]
+fn a_partition_that_cuts_no_link_is_not_counted() {
+    let run = run("partition --bin star --node-count 3 --rate 10");
+    let victims = run.fault_victims();
+    let hits = victims.iter().filter(|it| *it != "nobody").count();
+    assert!(hits < victims.len(), "one should cut off nobody");
+    run.verdict_line()
+        .assert_ends_with(&format!("despite {hits} partitions"));
+}
+
+#[test]
+fn a_kill_before_the_first_write_is_not_counted() {
+    for workload in ["broadcast", "unique-ids", "txn-rw-register"] {
+        let run = run(&format!(
+            "test -w {workload} --nemesis kill {SMALL} --seed 1"
+        ));
+        assert!(run.exits_successfully() && run.counts.faults.len() == 1);
+        run.verdict_line().assert_lacks("despite");
+        screen(&run).assert_contains("warning: no killed node");
+    }
+}
+
+#[test]
+fn the_default_seed_has_a_kill_that_hits() {
+    let args = "--nemesis kill --node-count 3 --rate 5 --time-limit 20";
+    assert!(run(&format!("test -w broadcast {args} --bin star")).fails());
+
+    for workload in ["echo", "g-counter", "txn-rw-register"] {
+        let run = run(&format!("test -w {workload} {args}"));
+        assert_eq!(run.counts.count_hits(FaultType::Kill), 1, "in {workload}");
+    }
+}
+
+#[test]
+fn partitions_that_no_value_meets_get_a_warning() {
+    let args = "--nemesis partition --node-count 2 --bin flood";
+    for untested in [
+        "--time-limit 20 --nemesis-interval 0.3 --rate 0.2",
+        "--time-limit 5 --latency 6000",
+    ] {
+        let run = run(&format!("test -w broadcast {args} {untested}"));
+        assert!(run.passes(), "with {untested}");
+        screen(&run).assert_contains("warning: no value came early");
+    }
+}
+
+#[test]
+fn nodes_without_a_client_get_a_warning_whatever_the_verdict() {
+    for (command, is_success) in [
+        ("test -w unique-ids", true),
+        ("efficient --bin star", true),
+        ("efficient --bin star --quiet 0", false),
+    ] {
+        let run = run(&format!("{command} {SMALL} --concurrency 2"));
+        screen(&run).assert_contains("warning: only 2 of the 3 nodes");
+        assert_eq!(run.exits_successfully(), is_success, "in {command}");
+    }
+}
