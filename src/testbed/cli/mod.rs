@@ -221,7 +221,7 @@ fn parse_options(
     let (words, _) = args::parse_with_words(&specs, args, set)?;
 
     if let Some(word) = words.get(max_words) {
-        return Err(args::unexpected_word(&specs, word));
+        return Err(args::unexpected_word(&specs, args, word));
     }
     Ok(words)
 }
@@ -233,7 +233,7 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     for word in words {
         if !word.starts_with(|c: char| c.is_ascii_digit()) {
             let specs = accepted_options("challenges");
-            return Err(args::unexpected_word(&specs, &word));
+            return Err(args::unexpected_word(&specs, args, &word));
         }
         challenges.select(&word)?;
     }
@@ -256,7 +256,9 @@ fn parse_with_shorthand<T: Default>(
     let words = parse_options(command, args, 1, |arg| set(&mut options, arg))?;
     if let [value] = &words[..] {
         let name = option_for(value);
-        set(&mut options, Arg { name, value })?;
+        let flag = args::blame_flag(&accepted_options(command), args, value);
+        let prefix = flag.map_or(String::new(), |UsageError(text)| text + "; ");
+        set(&mut options, Arg { name, value }).map_err(|error| UsageError(prefix + &error.0))?;
     }
     Ok(options)
 }
@@ -511,6 +513,32 @@ mod tests {
                 text.contains(part),
                 "expected {part:?} in the error for {line:?}, got {text:?}"
             );
+        }
+    }
+
+    #[test]
+    fn a_word_after_a_flag_is_rejected_as_that_flags_value() {
+        for command in ["efficient", "test", "challenges", "torture"] {
+            for flag in accepted_options(command)
+                .iter()
+                .filter(|it| !it.takes_value)
+            {
+                for separator in [" ", "="] {
+                    let line = format!("{command} {}{separator}run.sh", flag.long);
+                    let UsageError(text) = parse_error(&line);
+                    assert!(text.starts_with(flag.long), "{line}: {text}");
+                    assert!(!text.contains("--bin"), "{line}: {text}");
+                    let is_maelstrom = flag.long == "--maelstrom";
+                    assert_eq!(text.contains("MAELSTROM=run.sh"), is_maelstrom, "{line}");
+                }
+            }
+        }
+        for line in [
+            "challenges --virtual 3b",
+            "torture --verbose kafka",
+            "test --bin x --verbose word",
+        ] {
+            parse_valid(line);
         }
     }
 }

@@ -48,7 +48,12 @@ impl Options {
             Ok(())
         })?;
         naming.apply(&mut self)?;
-        self.set_node_args(&positional, &node_options, after_dashes)?;
+
+        // hubcast takes only options.
+        if let Some(word) = positional.first().filter(|_| self.nodes.bin.is_none()) {
+            return Err(args::unexpected_word(OPTIONS, args, word));
+        }
+        self.set_node_args(&positional, &node_options, after_dashes);
         self.output.has_settings |= !self.nodes.args.is_empty();
 
         // Some workloads need their clients in groups of a fixed size. Unless `--concurrency` was
@@ -73,7 +78,7 @@ impl Options {
         positional: &[String],
         node_options: &[String],
         after_dashes: &[String],
-    ) -> Result<(), UsageError> {
+    ) {
         let all = [positional, node_options, after_dashes].concat();
 
         let is_other_program = self.nodes.bin.is_some();
@@ -81,17 +86,12 @@ impl Options {
             self.nodes.args = all;
             // It may not recognise these, so the user is told that they were passed on.
             self.nodes.words = [positional, node_options].concat();
-            return Ok(());
+            return;
         }
 
-        // hubcast takes only options.
-        if let Some(word) = positional.first() {
-            return Err(args::unexpected_word(OPTIONS, word));
-        }
         // Other code looks up hubcast's options by name.
         self.nodes.args = split_attached_values(&all);
         self.nodes.words.clear();
-        Ok(())
     }
 
     /// Rejects options that do not fit the run's clock. With `--virtual`, the nodes run in the

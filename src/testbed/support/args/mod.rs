@@ -70,7 +70,7 @@ fn read_option<'a>(
         None if spec.takes_value => (next_value(specs, name, rest)?, &rest[1..]),
         // A flag has no value, but Maelstrom accepts `--flag=true` too.
         None | Some("true") => ("", rest),
-        Some(value) => return Err(UsageError(format!("{name} takes no value, not '{value}'"))),
+        Some(value) => return Err(unexpected_value(name, value)),
     };
     let name = spec.short.unwrap_or(spec.long);
     Ok((Arg { name, value }, rest))
@@ -143,14 +143,32 @@ fn split_option<'a>(specs: &[Spec], arg: &'a str) -> (&'a str, Option<&'a str>) 
 pub const STRAY_SPACE_HINT: &str =
     ": check for a space after the backslash that continues the line";
 
-/// The error for a stray positional argument.
-pub fn unexpected_word(specs: &[Spec], word: &str) -> UsageError {
+/// The error for a value that is given to the flag `name`.
+fn unexpected_value(name: &str, value: &str) -> UsageError {
+    let mut text = format!("{name} takes no value, not '{value}'");
+    if name == "--maelstrom" {
+        text += &format!("; to run that, set MAELSTROM={}", caller::quote(value));
+    }
+    UsageError(text)
+}
+
+/// The error for a stray `word` in `args`, if it follows a flag as if it were its value.
+pub fn blame_flag(specs: &[Spec], args: &[String], word: &str) -> Option<UsageError> {
+    let pair = args.windows(2).find(|pair| pair[1] == word)?;
+    let flag = find_option(specs, &pair[0]).filter(|spec| !spec.takes_value)?;
+    Some(unexpected_value(flag.long, word))
+}
+
+/// The error for a stray positional `word` in `args`.
+pub fn unexpected_word(specs: &[Spec], args: &[String], word: &str) -> UsageError {
     let is_program = find_option(specs, "--bin").is_some() && Path::new(word).is_file();
-    UsageError(if is_program {
+    UsageError(if word.trim().is_empty() {
+        format!("unexpected argument '{word}'{STRAY_SPACE_HINT}")
+    } else if let Some(UsageError(text)) = blame_flag(specs, args, word) {
+        text
+    } else if is_program {
         let program = caller::quote(word);
         format!("unexpected argument '{word}': did you mean --bin {program}?")
-    } else if word.trim().is_empty() {
-        format!("unexpected argument '{word}'{STRAY_SPACE_HINT}")
     } else {
         format!(
             "unexpected argument '{word}': options begin with -- and take at most one value; \
