@@ -26,7 +26,7 @@ pub struct Metrics {
     pub maximum: Option<f64>,
     /// The fraction of operations that succeeded.
     pub availability: Option<f64>,
-    /// How many deltas were retransmitted. Only `partition` shows it.
+    /// How many deltas were retransmitted. Only `partition` and `--verbose` show it.
     pub retransmitted: Option<f64>,
     /// The bytes between nodes per operation. Only `efficient` and `challenges` show it.
     pub bytes_per_op: Option<f64>,
@@ -82,9 +82,7 @@ const LIMITED_ROWS: [LimitedRow; 3] = [
 
 impl ExplainedRun {
     fn metrics(&self) -> Metrics {
-        let job = self.options.job;
-        let retransmitted = self.retransmissions().filter(|_| job == Job::Partition);
-        let shows_bytes = matches!(job, Job::Efficient | Job::Challenge(_));
+        let shows_bytes = matches!(self.options.job, Job::Efficient | Job::Challenge(_));
         let bytes = self.bytes_per_op().filter(|_| shows_bytes);
 
         Metrics {
@@ -92,7 +90,7 @@ impl ExplainedRun {
             median: self.stable_latency.map(|latency| latency.median as f64),
             maximum: self.stable_latency.map(|latency| latency.max as f64),
             availability: self.availability,
-            retransmitted: retransmitted.map(|count| count as f64),
+            retransmitted: self.retransmissions().map(|count| count as f64),
             bytes_per_op: bytes.map(|count| count as f64),
         }
     }
@@ -165,7 +163,10 @@ impl ExplainedRun {
         }
 
         text += &format_counts("bytes per operation", &columns, |it| it.bytes_per_op);
-        text += &format_counts("messages retransmitted", &columns, |it| it.retransmitted);
+        if self.options.job == Job::Partition || (layout.is_verbose && self.options.is_broadcast())
+        {
+            text += &format_counts("messages retransmitted", &columns, |it| it.retransmitted);
+        }
 
         // Of two nodes that replied to every request, the verdict says enough.
         let shares = Vec::from_iter(columns.iter().map(|it| it.availability));

@@ -57,6 +57,21 @@ fn missing_the_target_fails_and_reports_both_times() {
 }
 
 #[test]
+fn verbose_shows_the_stars_retransmissions_in_any_run() {
+    for command in ["efficient", "crash", "test -w broadcast"] {
+        let mut run = result(400, &run_options(&format!("{command} --bin star")));
+        run.result.counts.server.delta = 900;
+        run.result.counts.server.retransmitted = 137;
+
+        run.metrics_table(None, Layout::FILE).assert_contains("137");
+        run.metrics_table(None, BRIEF).assert_lacks("137");
+        let (star, hubcast) = (run.column(BRIEF), result(400, &efficient("")));
+        let table = hubcast.metrics_table(Some(&star), Layout::FILE);
+        table.assert_contains("137");
+    }
+}
+
+#[test]
 fn a_run_fails_as_undecided_if_a_checker_gives_up() {
     let outputs = |problems: &[&str]| {
         let mut verdict = Verdict {
