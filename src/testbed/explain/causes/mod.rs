@@ -238,10 +238,7 @@ pub fn explain_each<'a>(
             explainer.explain(&item)?
         };
 
-        // Add the kills and pauses of nodes, unless the explanation already lists its faults.
-        if !explanation.sentences.iter().any(|row| row.is_fault) {
-            explanation.add_outages(run);
-        }
+        explanation.add_outages(run);
         explanation.add_log_lines(run);
         Ok(explanation)
     }

@@ -151,8 +151,12 @@ impl Explanation {
     }
 
     /// Adds a sentence for each time that nodes were killed, restarted, paused or resumed between
-    /// the explanation's first and last events.
-    pub(super) fn add_outages(&mut self, run: &Recorded<'_>) {
+    /// the explanation's first and last events, unless it already lists its faults.
+    pub fn add_outages(&mut self, run: &Recorded<'_>) {
+        if self.sentences.iter().any(|row| row.is_fault) {
+            return;
+        }
+
         let times = self.sentences.iter().map(|sentence| sentence.at);
         let Some((first, last)) = times.clone().min().zip(times.max()) else {
             return;

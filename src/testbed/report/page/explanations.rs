@@ -147,6 +147,7 @@ fn explain_item(
     let mut explanation = silent_node
         .or_else(|| causes::explain_errors(run, item))
         .or_else(|| explainer.explain(last_reader.unwrap_or(item)).ok())?;
+    explanation.add_outages(run);
 
     // The script looks the explanation up with the suffix, which the explainer does not know.
     if last_reader.is_some() {
