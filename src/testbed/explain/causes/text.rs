@@ -59,18 +59,15 @@ impl Explanation {
         let names = lanes.iter().map(|node| run.nodes[*node].as_str());
         let mut text = diagram::head(names, &self.title);
 
-        // In a large cluster, not all nodes have a lane. Events at the others are only counted.
-        let mut hidden = 0;
-        for sentence in &self.sentences {
-            if sentence.is_general_or_at(&lanes) {
-                text += &draw_on_lanes(sentence, &lanes);
-            } else {
-                hidden += 1;
-            }
-        }
-        if hidden > 0 {
-            let (indent, hidden) = (" ".repeat(diagram::CLOCK), plural(hidden, "more event"));
-            text += &format!("{indent}({hidden} at the other nodes)\n");
+        // In a large cluster, not all nodes have a lane. Several events elsewhere are only counted.
+        let has_lane = |row: &Sentence| row.is_general_or_at(&lanes);
+        let hidden = self.sentences.iter().filter(|row| !has_lane(row)).count();
+        let rows = self.sentences.iter();
+        let shown = rows.filter(|row| hidden == 1 || has_lane(row));
+        text.extend(shown.map(|row| draw_on_lanes(row, &lanes)));
+        if hidden > 1 {
+            let indent = " ".repeat(diagram::CLOCK);
+            text += &format!("{indent}({hidden} more events at the other nodes)\n");
         }
 
         if self.conclusion.starts_with(&format!("{} ", self.title)) {
@@ -96,6 +93,7 @@ impl Explanation {
         // Rows from a timeline have already been filtered, and name what they are about.
         let follows_value = self.word.is_some() && !self.is_timeline;
         if follows_value && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
+            let all = rows.clone();
             rows.retain(|row| row.is_general_or_at(&self.nodes));
 
             // Deliveries go first, since a drop or a fault may be the cause.
@@ -105,13 +103,13 @@ impl Explanation {
             {
                 rows.remove(last);
             }
-            let hidden = self.sentences.len() - rows.len();
-            facts.extend(
-                (hidden > 0).then(|| format!("Not shown: {}.", plural(hidden, "other event"))),
-            );
+            match all.len() - rows.len() {
+                0 | 1 => rows = all,
+                hidden => facts.push(format!("Not shown: {hidden} other events.")),
+            }
 
             // A gap among the rest gets a mark, or a node might restart without having been killed.
-            if rows.len() > MAX_MESSAGES {
+            if rows.len() > MAX_MESSAGES + 1 {
                 let gap = MAX_MESSAGES / 2..rows.len() + 1 - MAX_MESSAGES / 2;
                 let words = format!("({} left out here)", plural(gap.len(), "event"));
                 let mark = Sentence::fault(rows[gap.start].at, &[], &words);

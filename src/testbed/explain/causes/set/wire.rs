@@ -165,7 +165,8 @@ impl Spread<'_> {
             .partition(|row| row.mark() == Some(LaneMark::Sent));
         trace.sentences.splice::<_, Vec<_>>(1..1, sendings);
         trace.sentences.extend::<Vec<_>>(others);
-        trace.sentences.extend(self.summarize_omitted(&omitted));
+        let summary = self.summarize_omitted(&omitted, &copies);
+        trace.sentences.extend(summary);
         trace.sentences.sort_by_key(|row| row.at);
     }
 
@@ -244,10 +245,11 @@ impl Spread<'_> {
         Some(row(at.time, LaneMark::Received, words).with_message(src, index))
     }
 
-    /// Counts the messages that get no row, and says where any of them were dropped.
-    fn summarize_omitted(&self, omitted: &[usize]) -> Vec<Sentence> {
-        let (Some(first), Some(last)) = (omitted.first(), omitted.last()) else {
-            return Vec::new();
+    /// Counts the messages that get no row, and says where any were dropped. Shows a single one.
+    fn summarize_omitted(&self, omitted: &[usize], copies: &[usize]) -> Vec<Sentence> {
+        let [first, .., last] = omitted else {
+            let describe = |index: &usize| self.describe_fate(*index, copies.contains(index));
+            return omitted.iter().filter_map(describe).collect();
         };
 
         let sent = |index: &usize| self.run.messages[*index].sent.time;

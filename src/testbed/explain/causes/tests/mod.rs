@@ -343,7 +343,7 @@ fn a_timeline_counts_the_faults_that_it_skips() {
     let text = SENT_ONCE.to_owned() + &String::from_iter(restarts);
     let rows = explanation(&text, "6").timeline().rows;
     assert_eq!(rows.len(), 12);
-    rows[6].words.assert_contains("13 events");
+    rows[6].words.assert_contains("14 events");
 }
 
 #[test]

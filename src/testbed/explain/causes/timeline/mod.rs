@@ -19,6 +19,7 @@ mod select;
 mod tests;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use hubcast::json::Json;
 
@@ -31,7 +32,7 @@ pub use exchanges::{Exchanges, count_kinds};
 use ledger::Note;
 pub use ledger::{Key, key_of};
 
-/// The maximum number of messages in a timeline.
+/// The maximum number of messages that are picked for a timeline.
 pub const MAX_MESSAGES: usize = 12;
 
 /// The lines that a brief timeline aims for.
@@ -40,7 +41,7 @@ const BRIEF_LINES: usize = 16;
 /// The maximum number of operations in a timeline. Each takes a request and a reply.
 const MAX_OPERATIONS: usize = MAX_MESSAGES / 2;
 
-/// The maximum number of faults in a timeline.
+/// The number of faults that a timeline shows if it has to count the others.
 const MAX_FAULTS: usize = 4;
 
 /// The minimum text width in columns, however narrow the terminal is.
@@ -106,7 +107,7 @@ impl<'a> Focus<'a> {
     }
 }
 
-/// At most [`MAX_MESSAGES`] messages, with the faults between them.
+/// Up to about [`MAX_MESSAGES`] messages, with the faults between them.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Timeline {
     /// The messages and faults, in chronological order.
@@ -127,7 +128,8 @@ impl Timeline {
         // If space is limited, drop optional messages until the wrapped rows fit.
         let mut selection = select::select(exchanges, &focus);
         loop {
-            let shown = selection.messages();
+            let mut shown = selection.messages();
+            add_lone_messages(exchanges, &focus, &mut shown);
             let timeline = Timeline::from_messages(exchanges, &focus, &shown, hidden_operations);
             let lines = timeline.rows_text(terminal::width()).lines().count();
             if !exchanges.run.has_brief_timelines || lines <= BRIEF_LINES {
@@ -151,7 +153,7 @@ impl Timeline {
     }
 
     /// Builds a timeline from the `shown` messages, which are indices into the run's messages. It
-    /// has a row for each of them and for up to [`MAX_FAULTS`] faults, followed by the
+    /// has a row for each of them and for the first faults, followed by the
     /// [facts](Timeline::facts). `hidden_operations` counts the operations that the caller left out
     /// for lack of room.
     fn from_messages(
@@ -168,9 +170,12 @@ impl Timeline {
         // The rows are the messages, and the faults that may have affected them.
         let period = run.messages[first].sent.time..=run.messages[last].sent.time;
         let faults = rows::describe_faults(run, shown, &period);
-        let hidden_faults = faults.len().saturating_sub(MAX_FAULTS);
+        let hidden_faults = match faults.len().saturating_sub(MAX_FAULTS) {
+            1 => 0,
+            count => count,
+        };
         let mut rows = Timeline::rows_of(exchanges, focus, shown);
-        rows.extend(faults.into_iter().take(MAX_FAULTS));
+        rows.extend_from_slice(&faults[..faults.len() - hidden_faults]);
         rows.sort_by_key(|row| row.at);
 
         // The facts that are specific to these rows come first: that `seq-kv` may return old
@@ -184,16 +189,8 @@ impl Timeline {
         let specific_facts = facts.len();
         facts.extend_from_slice(exchanges.totals());
 
-        // Count the messages from `first` to `last` that are hidden. A reply that is only noted on
-        // its request's row still counts as shown.
-        let noted_replies = shown
-            .iter()
-            .filter_map(|&index| exchanges.reply(index))
-            .filter(|reply| *reply < last && !shown.contains(reply))
-            .count();
-        let hidden_messages = (last + 1 - first) - shown.len() - noted_replies;
         facts.extend(describe_hidden(&[
-            (hidden_messages, "other message"),
+            (find_hidden(exchanges, shown).count(), "other message"),
             (hidden_faults, "more fault"),
             (hidden_operations, "more conflicting operation"),
         ]));
@@ -228,6 +225,27 @@ impl Timeline {
         self.facts
             .iter()
             .map(move |fact| wrap_hanging("  ", 0, fact, width))
+    }
+}
+
+/// The messages between the `shown` ones that have no row, and are not noted on their request's.
+fn find_hidden(exchanges: &Exchanges<'_>, shown: &BTreeSet<usize>) -> impl Iterator<Item = usize> {
+    let noted = BTreeSet::from_iter(shown.iter().filter_map(|&index| exchanges.reply(index)));
+    let period = *shown.first().unwrap_or(&0)..*shown.last().unwrap_or(&0);
+    period.filter(move |index| !shown.contains(index) && !noted.contains(index))
+}
+
+/// Adds each message that a note would count alone, since its row takes no more room than that.
+fn add_lone_messages(exchanges: &Exchanges<'_>, focus: &Focus<'_>, shown: &mut BTreeSet<usize>) {
+    for operation in &focus.operations {
+        let mut calls = exchanges.sent_during(operation, Duration::ZERO);
+        calls.retain(|index| !shown.contains(index));
+        if let [only] = calls[..] {
+            shown.insert(only);
+        }
+    }
+    if let [only] = Vec::from_iter(find_hidden(exchanges, shown).take(2))[..] {
+        shown.insert(only);
     }
 }
 

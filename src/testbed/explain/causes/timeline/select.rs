@@ -106,12 +106,8 @@ fn find_required(
     required
 }
 
-/// An operation's calls for keys in focus that were answered before its node replied, newest first.
-fn find_answered_calls(
-    exchanges: &Exchanges<'_>,
-    focus: &Focus<'_>,
-    operation: &Operation<'_>,
-) -> Vec<ServiceCall> {
+/// An operation's calls that were answered before its node replied, newest first.
+fn find_answered_calls(exchanges: &Exchanges<'_>, operation: &Operation<'_>) -> Vec<ServiceCall> {
     let [_, response] = exchanges.of_operation(operation);
     drop_middle(exchanges.sent_during(operation, Duration::ZERO))
         .into_iter()
@@ -127,7 +123,6 @@ fn find_answered_calls(
                 key,
             })
         })
-        .filter(|call| !focus.excludes(&call.key))
         .collect()
 }
 
@@ -139,21 +134,23 @@ fn find_sources(
 ) -> Vec<usize> {
     let messages = &exchanges.run.messages;
     // The service calls that the node completed before it replied to the client, newest first.
-    let calls = find_answered_calls(exchanges, focus, operation);
+    let mut calls = find_answered_calls(exchanges, operation);
+    let has_key = |call: &ServiceCall| !focus.excludes(&call.key);
     let is_read = |call: &ServiceCall| messages[call.request].kind() == "read";
     let has_value = |call: &ServiceCall| call.has_value_in_focus(exchanges, focus);
 
     // An operation that changes data has one source. Prefer a `write` or `cas` call to a `read`,
-    // then a call with a value in focus, and then the latest.
+    // even if it went to the wrong key. Then prefer a key and a value in focus, and the latest.
     if !READ_OPERATIONS.contains(&operation.kind.as_str()) {
         let best = calls
             .iter()
-            .max_by_key(|call| (!is_read(call), has_value(call), call.request));
+            .max_by_key(|call| (!is_read(call), has_key(call), has_value(call), call.request));
         return Vec::from_iter(best.map(|call| call.request));
     }
 
     // The operation only reads, so its result comes from the node's last `read` call for each key.
     // If there are no `read` calls, the node may be reading with a `cas`, so all calls count.
+    calls.retain(has_key);
     let has_reads = calls.iter().any(is_read);
     let mut seen_keys = BTreeSet::new();
     let mut sources = Vec::new();

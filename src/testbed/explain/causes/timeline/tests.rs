@@ -67,6 +67,7 @@ fn marks_a_dropped_message_only_if_it_is_part_of_the_witness() {
     let mut sample = Sample::new(&["n0", "n1"]);
     sample.add_op([10, 11], (1, "n0"), READ, "");
     sample.drop(100, "n0", "n1", r#""type":"heartbeat""#);
+    sample.drop(150, "n0", "n1", r#""type":"heartbeat""#);
     sample.drop(200, "n0", "n1", r#""type":"copy","value":42"#);
     sample.add_op([300, 301], (2, "n1"), READ, "");
     let text = timeline(sample).text(80);
@@ -80,12 +81,10 @@ fn marks_a_dropped_message_only_if_it_is_part_of_the_witness() {
 fn leaves_out_other_traffic_without_the_key_or_the_value() {
     let mut sample = Sample::new(&["n0", "n1"]);
     sample.add_op([10, 11], (1, "n0"), READ, "");
-    sample.send(
-        [100, 101],
-        "n0",
-        "n1",
-        r#""type":"other","entries":[[8,5]]"#,
-    );
+    for at in [100, 110] {
+        let other = r#""type":"other","entries":[[8,5]]"#;
+        sample.send([at, at + 1], "n0", "n1", other);
+    }
     sample.send([200, 201], "n0", "n1", r#""type":"copy","entries":[[7,5]]"#);
     sample.add_op([300, 301], (2, "n1"), READ, "");
 
@@ -170,4 +169,31 @@ fn flags_a_blind_overwrite_of_a_concurrent_write() {
 fn the_marker_for_late_items_is_a_word() {
     let body = Json::parse(br#"{"waited":4294967296,"held":4294967296}"#).unwrap();
     body::describe(&body, &Focus::default()).assert_starts_with(" waited=late held=4294967296");
+}
+
+#[test]
+fn a_single_message_is_shown_instead_of_counted() {
+    for at in [20, 200] {
+        let mut sample = Sample::new(&["n0", "n1", "n2"]);
+        sample.add_op([10, 90], (1, "n0"), READ, "");
+        sample.send([at, at + 1], "n0", "lin-kv", r#""type":"read","key":8"#);
+        sample.add_op([300, 301], (2, "n1"), READ, "");
+
+        let text = timeline(sample).text(200);
+        text.assert_contains("n0 -> lin-kv  read key=8");
+        text.to_lowercase().assert_lacks("not shown");
+    }
+}
+
+#[test]
+fn an_update_that_writes_only_to_another_key_shows_that_write() {
+    let mut sample = Sample::new(&["n0"]);
+    sample.add_op([10, 90], (1, "n0"), r#""op":"add","delta":1"#, "");
+    for (at, kind) in [(20, "read"), (30, "read"), (40, "write")] {
+        let (call, reply) = (format!(r#""type":"{kind}","key":8"#), r#""type":"ok""#);
+        sample.call_service(at, "n0", "seq-kv", &call, reply);
+    }
+    timeline(sample)
+        .text(200)
+        .assert_contains("n0 -> seq-kv  write key=8");
 }

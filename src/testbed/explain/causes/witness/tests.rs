@@ -140,14 +140,16 @@ fn a_shared_offset_is_shown_with_both_writes() {
         let write = format!(r#""type":"write","key":"7","value":[{message}]"#);
         sample.call_service(30 + message, node, "lin-kv", &write, WRITE_OK);
     }
-    sample.call_service(40, "n0", "lin-kv", r#""type":"write","key":"8""#, WRITE_OK);
+    for at in [40, 41] {
+        sample.call_service(at, "n0", "lin-kv", r#""type":"write","key":"8""#, WRITE_OK);
+    }
     let explanation = sample.explain(None);
     let rule = "offset 0 of key 7 was assigned twice: to messages 1 and 2.";
     assert_shows(&explanation, &[rule]);
     let expected = [
         "value=[1]",
         "value=[2]",
-        "(not shown: 1 write message from n0)",
+        "(not shown: 2 write messages from n0)",
     ];
     assert_shows(&explanation, &expected);
 }
