@@ -233,11 +233,27 @@ impl<'a> Recorded<'a> {
         &self.messages[self.messages.partition_point(|message| message.sent <= at)..]
     }
 
-    /// When a node was given the request that a client `sent`.
-    pub fn given_at(&self, sent: Mark) -> Mark {
+    /// When `node` was given the request that a client `sent`. One for a node that is down either
+    /// waits or is dropped, so it counts only if the node later replied, or `passed_on` its value.
+    pub fn given_at(&self, node: usize, sent: Mark, passed_on: Option<Mark>) -> Option<Mark> {
         let position = self.messages.binary_search_by_key(&sent, |it| it.sent);
         let request = position.ok().map(|index| &self.messages[index]);
-        request.and_then(|it| it.dequeued).unwrap_or(sent)
+        let due = request.and_then(|it| it.dequeued).unwrap_or(sent);
+        if !self.is_down_at(node, due) {
+            return Some(due);
+        }
+
+        let replied = request.and_then(|it| Some(self.find_reply(it)?.sent));
+        let wait = due..replied.into_iter().chain(passed_on).min()?;
+        let mut comebacks = self.outages[node].iter().filter_map(|outage| outage.end);
+        let back = comebacks.rfind(|at| wait.contains(at))?;
+
+        // A restarted node gets the request once it has replied to `init`.
+        let later = self.messages_after(back).iter();
+        let init_ok = later
+            .take_while(|it| it.sent < wait.end)
+            .find(|it| it.src == Party::Node(node) && it.kind() == "init_ok");
+        Some(init_ok.map_or(back, |it| it.sent))
     }
 
     /// How much of the time from `start` until it `sent` a message is a node's own doing. If the

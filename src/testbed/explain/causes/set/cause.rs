@@ -65,10 +65,10 @@ impl<'a> Spread<'a> {
             }
         }
 
-        // The origin got the value straight from the client. If the origin lacks it without having
-        // been killed, then the origin itself lost it.
-        let origin_kill = self.run.next_kill(self.origin, self.operation.begun);
-        if missing.contains(&self.origin) && origin_kill.is_none() {
+        // If the origin received the value, and lacks it without having been killed since, then the
+        // origin itself lost it.
+        let is_safe = |at| self.run.next_kill(self.origin, at).is_none();
+        if missing.contains(&self.origin) && self.arrived_at(self.origin).is_some_and(is_safe) {
             return self.explain_received(self.origin).explanation;
         }
 
@@ -185,9 +185,10 @@ impl<'a> Spread<'a> {
 
     /// Each time that a node received the value, from a client or in one of these messages.
     fn receipts(&self, node: usize, messages: &[usize]) -> Vec<Mark> {
-        let given = self.item.given.iter().filter(|(_, to)| *to == node);
+        let given = self.values.find_given(self.item, &self.carriers);
+        let given = given.filter_map(|(at, to)| (to == node).then_some(at));
         let arrivals = self.messages_to(node, messages).filter_map(|it| it.arrived);
-        given.map(|(at, _)| *at).chain(arrivals).collect()
+        given.chain(arrivals).collect()
     }
 
     /// The last of the [`receipts`](Self::receipts).

@@ -211,11 +211,19 @@ impl<'a> Values<'a> {
         }
     }
 
+    /// When clients' requests brought `item` to nodes, and to which.
+    fn find_given(&self, item: &Item, carriers: &[usize]) -> impl Iterator<Item = (Mark, usize)> {
+        item.given.iter().filter_map(|&(sent, node)| {
+            let mut messages = carriers.iter().map(|&index| &self.run.messages[index]);
+            let copy = messages.find(|it| it.src == Party::Node(node) && it.sent > sent);
+            Some((self.run.given_at(node, sent, copy.map(|it| it.sent))?, node))
+        })
+    }
+
     /// Each node's earliest arrival of `item`, from a client or in one of the `carriers`.
     fn find_arrivals(&self, item: &Item, carriers: &[usize]) -> BTreeMap<usize, Arrival> {
         let mut arrivals = BTreeMap::new();
-        for &(sent, node) in &item.given {
-            let at = self.run.given_at(sent);
+        for (at, node) in self.find_given(item, carriers) {
             let from_client = Arrival { at, message: None };
             arrivals.entry(node).or_insert(from_client);
         }

@@ -373,7 +373,7 @@ impl Spread<'_> {
             return harmless(text);
         }
         if self.last_reads.is_empty() {
-            let text = format!("{origin} received it, and there were no reads afterwards.");
+            let text = format!("it was sent to {origin}, and there were no reads afterwards.");
             return harmless(text);
         }
 
