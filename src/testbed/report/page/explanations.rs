@@ -36,6 +36,7 @@ const LAST_READ: &str = ":read";
 /// - `carriers`: the messages that carry each item, compressed, if the program is not hubcast.
 /// - `lacks_traces`: set if `carriers` was cut short by its size limit. If the recording is too
 ///   large to read, this is the only member.
+/// - `has_unseen_arrivals`: set if the nodes returned items that no carrier brought them.
 ///
 /// Returns no members if the recording cannot be read, or has no items to explain.
 pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
@@ -73,6 +74,9 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
         members.push(("carriers", string(&pack(&carriers))));
         if !is_complete {
             members.push(lacks_traces);
+        }
+        if result.carriers.iter().any(|it| it.unexplained > 0) {
+            members.push(("has_unseen_arrivals", "true".into()));
         }
     }
     members
@@ -222,5 +226,23 @@ mod tests {
         assert_eq!(items("g-set"), ["7"]);
         assert_eq!(items("txn-rw-register"), [""; 0]);
         assert_eq!(items("kafka"), [""; 0]);
+    }
+
+    #[test]
+    fn a_lost_values_steps_include_the_kill_that_lost_it() {
+        let files = causes::tests::files(
+            "100 c0 n0 broadcast 6\n200 kill 0\n300 start 0\n900 c0 n0 read []",
+        );
+        let run = files.parse();
+        let explainer = causes::explanations(&run).unwrap();
+
+        let steps = explain_item(explainer.as_ref(), &run, &[], "6")
+            .unwrap()
+            .sentences;
+        let faults = steps
+            .iter()
+            .filter(|it| it.mark() == Some(causes::LaneMark::Fault));
+        let faults = Vec::from_iter(faults.map(|it| (it.at.as_micros() / 1000, it.node())));
+        assert_eq!(faults, [(200, Some(0)), (300, Some(0))]);
     }
 }

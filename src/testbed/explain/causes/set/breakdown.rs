@@ -159,7 +159,9 @@ impl MessageBreakdown {
     /// Says how many values went into one message.
     fn describe_messages(&self) -> String {
         let (values, new) = (self.mean_values, self.mean_new);
-        if values < 1.05 {
+        if !self.is_exact {
+            "These are estimates, because the testbed can read only some of the values".into()
+        } else if values < 1.05 {
             "Values travelled one per message".into()
         } else {
             format!("Values travelled {values:.1} per message, of which {new:.1} were new")

@@ -60,8 +60,8 @@ impl Values<'_> {
         let tallies = self.tallies.get_or_init(|| self.count_returned());
         let tally = tallies.get(&(node, receipt)).copied().unwrap_or_default();
         let Tally { received, returned } = tally;
-        // The count adds nothing if no value is missing, or if there is only one.
-        if returned == received || received == 1 {
+        // The count adds nothing if no value is missing, or there is only one. It may also be partial.
+        if returned == received || received == 1 || !self.are_recognised() {
             return String::new();
         }
 

@@ -2,12 +2,18 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
+use hubcast::time::Instant;
+
+use crate::explain::causes::tests::sample::Sample;
 use crate::explain::causes::tests::{conclusion, files};
-use crate::explain::causes::{causes, explain};
+use crate::explain::causes::{MessageBreakdown, Values, causes, explain};
 use crate::nodes::log_path;
+use crate::recording::reader::Files;
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
+use crate::workloads::StableItem;
 
 /// Checks the conclusion for value 6.
 fn check(recording: &str, expected: &str) {
@@ -367,4 +373,117 @@ fn a_trace_shows_how_a_restarted_node_got_the_value_back() {
         "n1 receives it from n0 again",
     ];
     assert_eq!(rows, expected);
+}
+
+/// A run in which `fault` takes n0 down from 0.1 s to 0.4 s. Meanwhile a client sends it 6, and
+/// gets a reply at 0.41 s if it `is_answered`. In the end only n1 has the value.
+fn run_with_waiting_request(fault: [&str; 2], is_answered: bool, later_kill: bool) -> Files {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    let [down, up] = fault;
+    sample.add_event(100, down, r#""nodes":[0]"#);
+    sample.begin_send(200, "c1", "n0", r#""type":"broadcast","msg_id":1"#);
+    sample.add_to_history(200, "c1", "invoke", r#""op":"broadcast","value":6"#);
+    sample.add_event(400, up, r#""nodes":[0]"#);
+    if up == "start" {
+        sample.begin_send(405, "n0", "c9", r#""type":"init_ok""#);
+    }
+    if is_answered {
+        sample.begin_send(410, "n0", "c1", r#""type":"broadcast_ok","in_reply_to":1"#);
+        sample.add_to_history(410, "c1", "ok", r#""op":"broadcast","value":6"#);
+        sample.send([410, 430], "n0", "n1", r#""type":"gossip","value":6"#);
+        sample.add_op([900, 901], (2, "n0"), r#""op":"read""#, r#""ranges":[]"#);
+        sample.add_op(
+            [900, 901],
+            (3, "n1"),
+            r#""op":"read""#,
+            r#""ranges":[[6,6]]"#,
+        );
+    }
+    if later_kill {
+        sample.add_event(600, "kill", r#""nodes":[0]"#);
+        sample.add_event(700, "start", r#""nodes":[0]"#);
+    }
+    sample.into_files()
+}
+
+#[test]
+fn a_node_that_is_down_receives_a_request_only_when_it_is_back() {
+    let conclude = |files: Files| explain(&files.parse(), Some("6")).unwrap().conclusion;
+    for (fault, back) in [
+        (["kill", "start"], "0.405 s"),
+        (["pause", "resume"], "0.400 s"),
+    ] {
+        for later_kill in [false, true] {
+            let conclusion = conclude(run_with_waiting_request(fault, true, later_kill));
+            conclusion.assert_contains(back);
+            conclusion.assert_lacks("0.200 s");
+        }
+        conclude(run_with_waiting_request(fault, false, false)).assert_lacks("received");
+    }
+}
+
+/// A run in which n0 sends the values 1 to 10 to both peers. The testbed can read all of those
+/// messages but one, which brings 6 to n2.
+fn run_with_unreadable_message() -> String {
+    let mut text = String::new();
+    for value in 1..=10 {
+        let (at, body) = (50 * value, format!(r#"{{"type":"copy","value":{value}}}"#));
+        let to_n2 = if value == 6 {
+            r#"{"type":"packed","data":"Ng=="}"#
+        } else {
+            &body
+        };
+        text += &format!("{at} c0 n0 broadcast {value}\n");
+        text += &format!("{} n0 n1 {body}\n{} n0 n2 {to_n2}\n", at + 30, at + 31);
+    }
+    text + "900 c0 n0 read [[1,10]]\n900 c1 n1 read [[1,10]]\n900 c2 n2 read [[1,10]]"
+}
+
+#[test]
+fn messages_that_are_read_in_part_prove_no_count_route_or_hold() {
+    let files = files(&run_with_unreadable_message());
+    let run = files.parse();
+    for item in ["5", "6"] {
+        let trace = explain(&run, Some(item)).unwrap();
+        trace.conclusion.assert_contains("all 3 nodes returned");
+        trace.conclusion.assert_lacks("was last");
+        trace.text(&run).assert_lacks("held");
+    }
+
+    let values = Values::new(&run);
+    let (known, latency) = (Instant::ZERO, Duration::ZERO);
+    let five = StableItem {
+        value: 5,
+        known,
+        latency,
+    };
+    assert_eq!(values.find_typical_journey(&[five]), None);
+    let breakdown = MessageBreakdown::new(&values, 2.0, latency).to_string();
+    breakdown.assert_contains("estimates");
+    breakdown.assert_lacks("per message");
+}
+
+#[test]
+fn a_single_event_at_a_node_without_a_lane_is_shown() {
+    let names = Vec::from_iter((0..20).map(|node| format!("n{node}")));
+    let names = Vec::from_iter(names.iter().map(String::as_str));
+    for reached in 2..names.len() {
+        let mut sample = Sample::new(&names);
+        sample.add_op([1, 2], (1, "n0"), r#""op":"broadcast","value":6"#, "");
+        for (at, name) in (10..).step_by(10).zip(&names[1..reached]) {
+            sample.send([at, at + 1], "n0", name, r#""type":"copy","value":6"#);
+        }
+        sample.add_op(
+            [900, 901],
+            (2, "n1"),
+            r#""op":"read""#,
+            r#""ranges":[[6,6]]"#,
+        );
+
+        let files = sample.into_files();
+        let run = files.parse();
+        let trace = explain(&run, Some("6")).unwrap();
+        trace.text(&run).assert_lacks("(1 more");
+        trace.timeline().text(200).assert_lacks(": 1 other");
+    }
 }

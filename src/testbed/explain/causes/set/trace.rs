@@ -187,8 +187,12 @@ impl Spread<'_> {
         sentences
     }
 
-    /// Says why a message did not deliver the value sooner; empty if there was no delay.
+    /// Says why a message did not deliver the value sooner; empty if no delay is known.
     fn describe_wait(&self, index: usize) -> String {
+        if !self.values.are_recognised() {
+            return String::new();
+        }
+
         let message = &self.run.messages[index];
         let earlier_attempts = self
             .messages(&self.carriers)
@@ -377,42 +381,45 @@ impl Spread<'_> {
             return harmless(text);
         }
 
-        let last = self.arrivals.iter().max_by_key(|(_, arrival)| arrival.at);
-        if let Some((&node, arrival)) = last
-            && arrival.message.is_some()
-        {
-            return self.explain_path_to(node);
-        }
-
-        // The last known arrival came from a client and not in a node's message, so there is no
-        // path to show. Either clients sent the value to several nodes, or some node got it in a
-        // form that we cannot read.
         if self.run.nodes.len() == 1 {
             return harmless(format!("{origin} is the only node, and returned it."));
         }
-        if let Some((&node, _)) = last
-            && self.arrivals.len() == self.run.nodes.len()
-        {
-            let name = self.name(node);
-            let text = format!("all nodes returned it; {name} was last, and got it from a client.");
-            return conclude(None, text, &[self.origin, node]);
+
+        // A message that the testbed cannot read may have been the first to reach any node.
+        let last = self.arrivals.iter().max_by_key(|(_, arrival)| arrival.at);
+        let has_reached_all = self.arrivals.len() == self.run.nodes.len();
+        let returned = self.count_nodes(self.last_reads.len());
+        match last {
+            Some((&node, arrival)) if arrival.message.is_some() && self.values.are_recognised() => {
+                self.explain_path_to(node)
+            }
+            Some((&node, arrival)) if arrival.message.is_none() && has_reached_all => {
+                let name = self.name(node);
+                let text =
+                    format!("{returned} returned it; {name} was last, and got it from a client.");
+                conclude(None, text, &[self.origin, node])
+            }
+            _ => harmless(returned + " returned it, but the testbed cannot see its whole path."),
         }
-        let text = "all nodes returned it, but the testbed did not see it arrive.";
-        harmless(text.into())
+    }
+
+    /// "2 nodes", or "all 3 nodes".
+    fn count_nodes(&self, count: usize) -> String {
+        let is_all = count == self.run.nodes.len();
+        let all = if is_all { "all " } else { "" };
+        format!("{all}{}", plural(count, "node"))
     }
 
     /// Concludes with the value's path to the `last` node that it reached: "reached all 3 nodes in
     /// 40 ms; n2 was last, via n0 -> n1 -> n2."
     fn explain_path_to(&self, last: usize) -> Explanation {
-        let has_reached_all = self.arrivals.len() == self.run.nodes.len();
-        let all = if has_reached_all { "all " } else { "" };
-        let nodes = plural(self.arrivals.len(), "node");
+        let nodes = self.count_nodes(self.arrivals.len());
         let time = duration(self.duration());
 
         let path = self.find_path(last);
         let route = join(path.iter().map(|node| self.name(*node)), " -> ");
         let last = self.name(last);
-        let text = format!("reached {all}{nodes} in {time}; {last} was last, via {route}.");
+        let text = format!("reached {nodes} in {time}; {last} was last, via {route}.");
         conclude(None, text, &path)
     }
 }

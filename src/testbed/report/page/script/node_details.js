@@ -88,13 +88,16 @@ const itemDetails = item => {
   const nodes =
     (own.length === serverCount ? 'all ' : `${own.length} of `) + plural(serverCount, 'node');
   const time = own.length > 1 ? ` after ${formatMillis(own.at(-1)[1] - start)}` : '';
+  const spread = data.has_unseen_arrivals
+    ? 'The testbed can read only some of the messages, so the table may lack arrivals.'
+    : `It is on ${nodes}${time}.`;
   const measured = isNumbered ? undefined : latencies.find(each => each.item === item);
   const latency = measured
     ? ` Its stable latency for clients is ${formatMillis(measured.latency)}.`
     : '';
   return [
     pickedHeading(`${capitalize(ITEM)} ${item}`, seekButton('go to its start', start)),
-    paragraph(`${beginning} It is on ${nodes}${time}.${latency}`),
+    paragraph(`${beginning} ${spread}${latency}`),
     table,
   ];
 };

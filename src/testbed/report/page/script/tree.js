@@ -464,7 +464,8 @@ const drawCorners = () => {
   if (arrivals.has(state.item)) {
     setFont(c, textSize(13), 600);
     c.fillStyle = colours.delta;
-    c.fillText(`${ITEM} ${state.item}: on ${arrived.length} of ${plural(serverCount, 'node')}`, right, top);
+    const count = (data.has_unseen_arrivals ? 'at least ' : '') + arrived.length;
+    c.fillText(`${ITEM} ${state.item}: on ${count} of ${plural(serverCount, 'node')}`, right, top);
     setFont(c, textSize(12));
     c.fillStyle = colours.soft;
     const start = isNumbered ? '+ ms since its first message' : '+ ms since its client sent it';
