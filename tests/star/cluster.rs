@@ -115,8 +115,12 @@ fn with_random_faults(seed: u64) -> Cluster {
         3000
     };
     let cut = start..start + length + random.below(length);
+    let end = cut.end;
 
-    let name = format!("{count} nodes; to repeat only this run, set SEED={seed}");
+    let name = format!(
+        "of {count} nodes, n{cut_off} was cut off from {start} to {end} ms\n\
+         to repeat only this run, set SEED={seed}"
+    );
     let mut cluster = Cluster::new(count as usize, name, move |now, src, dest| {
         if cut.contains(&now) && [src, dest].contains(&cut_off) {
             Vec::new()
@@ -128,6 +132,7 @@ fn with_random_faults(seed: u64) -> Cluster {
         }
     });
 
+    cluster.calm_from = end;
     for (time, node) in writes {
         cluster.write(time, node);
     }
@@ -171,8 +176,10 @@ struct Cluster {
     turns: BTreeMap<Ms, usize>,
     /// When the last fault or write is over.
     calm_from: Ms,
-    /// For a failure: the last messages, and which run this is.
+    /// For a failure: the last messages, those that were ignored for each reason, and which run
+    /// this is.
     history: VecDeque<String>,
+    ignored: BTreeMap<String, Vec<String>>,
     name: String,
 }
 
@@ -195,6 +202,7 @@ impl Cluster {
             calm_from: 0,
             last_msg_id: 0,
             history: VecDeque::new(),
+            ignored: BTreeMap::new(),
             name,
         };
         for node in 0..count {
@@ -302,7 +310,10 @@ impl Cluster {
         let now = self.start + Duration::from_millis(self.now);
         for line in input {
             // A variation may ignore a message, as long as it keeps the promises.
-            let _ = star.handle_line(now, line.as_bytes(), &mut out);
+            if let Err(reason) = star.handle_line(now, line.as_bytes(), &mut out) {
+                let entry = format!("{:6} ms {line}", self.now);
+                self.ignored.entry(reason).or_default().push(entry);
+            }
         }
         star.end_turn(now, &mut out);
         String::from_utf8(out).unwrap()
@@ -369,6 +380,10 @@ impl Drop for Cluster {
         if std::thread::panicking() {
             println!("the last messages, each with the delays of the copies that arrive:");
             self.history.iter().for_each(|entry| println!("{entry}"));
+            for (reason, entries) in self.ignored.iter().take(SHOWN) {
+                let (count, first) = (entries.len(), &entries[0]);
+                println!("ignored: {reason} ({count} in all, beginning with this)\n{first}");
+            }
             println!("failed at {} ms; {}", self.now, self.name);
         }
     }
