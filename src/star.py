@@ -2,7 +2,7 @@
 """The star: a small broadcast node that loses no values. star.rs is the Rust version.
 
 The first node is the hub and the rest are leaves. A leaf forwards each new value to the
-hub immediately, unless it is busy. The hub batches values, then sends each leaf one message.
+hub. The hub batches values, then sends each leaf one message.
 The values from one node to another form a numbered stream, as in TCP. Nodes send this:
 
     {"type": "delta", "offset": 7, "values": [41, 42], "ack": 12}
@@ -20,13 +20,13 @@ from math import inf, isfinite
 from select import select
 from time import monotonic as clock
 
-BATCH_TIME = 0.190        # A batch takes 190 ms. Two 100 ms hops make that 390 ms.
+BATCH_TIME = 0.190        # With two 100 ms hops: 390 ms, or 580 ms if the leaf batches too.
 ACK_DELAY = 1.0           # How long an ack waits to piggyback on outgoing values.
 RETRANSMIT_AFTER = 1.4    # No ack after ACK_DELAY and a round trip? Retransmit.
 NEVER = inf
 
 FULL_DELTA = 1 << 20      # A delta takes no more values once it holds this many bytes of them.
-BUSY_LINK = 256           # A leaf batches too while this many bytes of values await an ack.
+BUSY_LINK = 256           # While this many bytes await an ack, a leaf is busy and batches too.
 MAX_LINE = 16 << 20       # Longer lines are dropped.
 MAX_LENGTH = 1 << 20      # The longest value that a client may send, in bytes of JSON.
 MAX_DEPTH = 100           # The deepest, in nested arrays and objects.
@@ -37,15 +37,22 @@ seen = set()              # every value as JSON text, because to Python 1 == 1.0
 
 
 class Link:
-    """A neighbour, and the streams to and from it."""
+    """A neighbour, and the streams to and from it.
+
+    Only progress makes us send at once. If a duplicate did, messages would multiply.
+    """
     def __init__(self):
-        self.acked = 0            # how many of our values it has acknowledged
-        self.unacked = []         # the values after those, each kept until it is acknowledged
-        self.sent = 0             # how many of our values we have sent at least once
-        self.received = 0         # how many values we have received from it: our ack
-        self.send_at = NEVER      # when to send the unacknowledged values
-        self.ack_at = NEVER       # when to send our ack if it cannot piggyback
-        self.has_backlog = False  # whether the last delta left values out
+        self.acked = 0              # how many of our values it has acknowledged
+        self.unacked = []           # the values after those, each kept until it is acknowledged
+        self.sent = 0               # how many of our values we have sent at least once
+        self.received = 0           # how many values we have received from it: our ack
+        self.flush_at = NEVER       # when to send the values that we have not sent yet
+        self.retransmit_at = NEVER  # when to stop waiting for an ack of the others
+        self.ack_at = NEVER         # when to send our ack if it cannot piggyback
+        self.has_backlog = False    # whether the last delta left values out
+
+    def deadline(self) -> float:
+        return min(self.flush_at, self.retransmit_at, self.ack_at)
 
     def next_values(self):
         """The unacknowledged values, or as many of them as fill a delta."""
@@ -85,8 +92,8 @@ def add_value(value, sender):
         if name != sender:
             wait = BATCH_TIME if is_hub or link.is_busy() else 0
             link.unacked.append(value)
-            if not link.has_backlog:  # The first value in a batch sets the batch's deadline.
-                link.send_at = min(link.send_at, clock() + wait)
+            if not link.has_backlog:  # A new value never postpones a batch.
+                link.flush_at = min(link.flush_at, clock() + wait)
 
 
 def handle_delta(sender, offset, values, ack):
@@ -100,16 +107,17 @@ def handle_delta(sender, offset, values, ack):
     if link.acked < ack <= link.sent:
         del link.unacked[:ack - link.acked]
         link.acked = ack
+        if link.acked == link.sent:
+            link.retransmit_at = NEVER
         if link.has_backlog:
-            link.send_at = clock()
-        elif not link.unacked:
-            link.send_at = NEVER
+            link.flush_at = clock()
 
     # `offset` is an ack we sent, so we have every value before it, unless we have restarted.
+    is_progress = offset + len(values) > link.received
     link.received = max(link.received, offset + len(values))
     if values:  # Acknowledge duplicates too, in case the first ack was dropped.
         link.ack_at = min(link.ack_at, clock() + ACK_DELAY)
-    if count_to_fill(values, FULL_DELTA):  # After a full delta, the sender waits for our ack.
+    if is_progress and count_to_fill(values, FULL_DELTA):  # Its sender waits for our ack.
         link.ack_at = clock()
 
     for value in values:
@@ -162,21 +170,21 @@ def handle_line(line):
 def end_turn(now: float) -> None:
     """Sends whatever is due, at most one message per neighbour."""
     for name, link in links.items():
-        if min(link.send_at, link.ack_at) <= now:
+        if link.deadline() <= now:
             values = link.next_values()
             send(me, name, type="delta", offset=link.acked, values=join(values), ack=link.received)
 
             link.sent = link.acked + len(values)
             link.has_backlog = len(values) < len(link.unacked)
-            link.send_at = now + RETRANSMIT_AFTER if values else NEVER
+            link.flush_at = NEVER
+            link.retransmit_at = now + RETRANSMIT_AFTER if values else NEVER
             link.ack_at = NEVER
 
 
 def postpone_retransmissions(seconds: float) -> None:
-    """The node reads no acks while it writes, so one slow write would otherwise cause the next."""
+    """The node reads no acks while it writes, so a slow write would cause a retransmission."""
     for link in links.values():
-        if link.sent == link.acked + len(link.unacked) or link.has_backlog:
-            link.send_at += seconds
+        link.retransmit_at += seconds
 
 
 # That is the whole protocol. The rest is JSON and I/O, where `bytes` always hold JSON text.
@@ -240,7 +248,7 @@ def turns():
     """Yields the complete lines so far, whenever input arrives or a message is due."""
     rest = bytearray()
     while True:
-        due = min([NEVER] + [min(link.send_at, link.ack_at) for link in links.values()])
+        due = min([NEVER] + [link.deadline() for link in links.values()])
         timeout = None if due == NEVER else max(0, due - clock())
 
         lines = []

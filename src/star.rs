@@ -1,7 +1,7 @@
 //! A broadcast node small enough to read in one sitting and port to any language.
 //!
-//! The first node is the hub and the rest are leaves. A leaf forwards each new value to the hub
-//! immediately, unless it is busy. The hub batches values briefly, then sends each leaf one message:
+//! The first node is the hub and the rest are leaves. A leaf forwards each new value to the hub.
+//! The hub batches values briefly, then sends each leaf one message:
 //!
 //! ```text
 //! client -> leaf -> hub (collects for up to 190 ms) -> all other leaves
@@ -18,13 +18,13 @@
 //!
 //! This says: "You have acknowledged my first 7 values. Here is everything after them, including
 //! any I have already sent. I have your first 12." Each message thus supersedes all earlier ones,
-//! whether or not they arrived. A value is any JSON, and a long backlog travels 1 MiB at a time.
+//! whether or not they arrived. A value is any JSON. `src/docs/star.md` lists every rule, for a port.
 //!
 //! The star solves challenges 3a to 3e and loses no values to dropped messages or partitions. It
 //! has five limitations, and the lesson (`src/lesson`) shows how hubcast, this project's full
 //! node, overcomes them:
 //!
-//! - It does not adapt. Its timers are constants tuned for 100 ms of latency (`timetable.md`).
+//! - It does not adapt: its timers are tuned for 100 ms of latency (`src/lesson/timetable.md`).
 //! - It resends every unacknowledged value in every delta, so under load each value travels several
 //!   times (chapter 6).
 //! - It never gives up on a neighbour. An unreachable one gets the same values forever (chapter 6).
@@ -36,7 +36,6 @@
 //! messages yourself. Its tests, in `tests/star/`, take a few seconds:
 //!
 //! ```text
-//! rustc --edition 2024 -O src/star.rs --out-dir target
 //! ./run.sh trace --bin star
 //! ./run.sh play --bin star
 //! ./run.sh efficient --bin star
@@ -64,8 +63,9 @@ use json::Json;
 use message::{ErrorCode, Field, Message, Refusal, Value};
 use stdio::Input;
 
-/// How long a node batches values. With two hops of 100 ms, a value takes at most 390 ms unless a
-/// message is dropped. Challenge 3d allows a median of 400 ms and a maximum of 600 ms.
+/// How long a node batches values. With two hops of 100 ms and no drops, a value takes at most
+/// 390 ms, or 580 ms if its leaf batches too. Challenge 3d allows a median of 400 ms and a maximum
+/// of 600 ms.
 const BATCH_TIME: Duration = Duration::from_millis(190);
 
 /// How long an ack waits to piggyback on a message with new values. After that, it is sent on its
@@ -79,14 +79,17 @@ const RETRANSMIT_AFTER: Duration = Duration::from_millis(1400);
 /// A delta takes no more values once it holds this many bytes of them, so that it fits in a line.
 const FULL_DELTA: usize = 1 << 20;
 
-/// A leaf batches too while this many bytes of values await an ack, much as in Nagle's algorithm.
-/// A delta for each new value would repeat them all, so bytes would grow with the rate squared.
+/// While this many bytes of values await an ack, a leaf is *busy* and batches too, much as in
+/// Nagle's algorithm. A delta per value would repeat them all, so bytes would grow quadratically.
 const BUSY_LINK: usize = 256;
 
 /// A neighbour, and the streams to and from it.
 ///
 /// At all times, `acked <= sent <= acked + unacked.len()`: we send only what we have queued, and the
 /// neighbour can acknowledge only what we have sent.
+///
+/// Only progress makes us send at once: a new value, or an ack that is higher than before. If a
+/// duplicate did, the answer could be duplicated in turn, and messages would multiply.
 #[derive(Debug, Default)]
 struct Link {
     neighbour: String,
@@ -98,18 +101,23 @@ struct Link {
     sent: usize,
     /// How many values we have received from the neighbour. This is our ack.
     received: usize,
-    /// When to send `unacked`, or `None` if that is empty. It is one of three deadlines:
-    /// - the end of a batch of new values, which is at once at a leaf that is not busy;
-    /// - a retransmission, if we have sent a delta and are waiting for its ack;
-    /// - the next part of a backlog, as soon as an ack has made room for it.
-    send_at: Option<Instant>,
-    /// The deadline for sending our ack.
+    /// The batch timer: when to send the values that we have not sent yet.
+    flush_at: Option<Instant>,
+    /// The retransmission timer: when to stop waiting for an ack of those that we have sent.
+    retransmit_at: Option<Instant>,
+    /// The ack timer: when to send our ack, if no delta has carried it by then.
     ack_at: Option<Instant>,
     /// Whether the last delta left values out. The next one then waits for an ack or a timeout.
     has_backlog: bool,
 }
 
 impl Link {
+    /// When the first of the running timers expires.
+    fn deadline(&self) -> Option<Instant> {
+        let timers = [self.flush_at, self.retransmit_at, self.ack_at];
+        timers.into_iter().flatten().min()
+    }
+
     /// The unacknowledged values, or as many of them as fill a delta.
     fn next_values(&self) -> &[Value] {
         let count = count_to_fill(&self.unacked, FULL_DELTA);
@@ -168,41 +176,36 @@ impl Star {
         out: &mut Vec<u8>,
     ) -> Result<(), Refusal> {
         let Message { src, body, .. } = *message;
-        let kind = body.text("type")?;
-        if self.id.is_empty() && kind != "init" {
-            return Err(ErrorCode::TemporarilyUnavailable.because("init must come first"));
-        }
-
-        let reply = match kind {
+        match body.text("type")? {
             // A repeated `init` must not add the links again.
-            "init" if !self.id.is_empty() => "init_ok",
+            "init" if !self.id.is_empty() => message.reply(out, &self.id, "init_ok", &[]),
             "init" => {
                 let nodes = body.texts("node_ids")?;
                 self.init(body.text("node_id")?, &nodes)?;
-                "init_ok"
+                message.reply(out, &self.id, "init_ok", &[]);
+            }
+            _ if self.id.is_empty() => {
+                return Err(ErrorCode::TemporarilyUnavailable.because("init must come first"));
             }
             // Ignore the suggested topology: every link leads to the hub.
-            "topology" => "topology_ok",
+            "topology" => message.reply(out, &self.id, "topology_ok", &[]),
             "broadcast" => {
                 self.add_value(now, &body.value("message")?, src);
-                "broadcast_ok"
+                message.reply(out, &self.id, "broadcast_ok", &[]);
             }
-            "read" => "read_ok",
+            "read" => {
+                let values = message::list(&self.values);
+                message.reply(out, &self.id, "read_ok", &[("messages", &values)]);
+            }
             "delta" => {
                 let offset = body.count("offset")?;
                 let values = body.items("values")?;
                 let ack = body.count("ack")?;
                 self.handle_delta(now, src, offset, values, ack)?;
-                "delta_ok" // Nodes send no `msg_id`, so they never get this.
+                // Nodes send no `msg_id`, so they never get this.
+                message.reply(out, &self.id, "delta_ok", &[]);
             }
             _ => return Err(ErrorCode::NotSupported.because("unknown message type")),
-        };
-
-        if kind == "read" {
-            let values = message::list(&self.values);
-            message.reply(out, &self.id, reply, &[("messages", &values)]);
-        } else {
-            message.reply(out, &self.id, reply, &[]);
         }
         Ok(())
     }
@@ -235,12 +238,11 @@ impl Star {
         for link in &mut self.links {
             if link.neighbour != sender {
                 let is_batching = self.is_hub || count_to_fill(&link.unacked, BUSY_LINK).is_some();
-                let send_at = if is_batching { now + BATCH_TIME } else { now };
+                let flush_at = if is_batching { now + BATCH_TIME } else { now };
                 link.unacked.push(value.clone());
-                // The first value in a batch sets the batch's deadline. If only a retransmission
-                // is pending, the new value brings it forward.
-                if !link.has_backlog && link.send_at.is_none_or(|time| time > send_at) {
-                    link.send_at = Some(send_at);
+                // A new value never postpones a batch.
+                if !link.has_backlog && link.flush_at.is_none_or(|time| time > flush_at) {
+                    link.flush_at = Some(flush_at);
                 }
             }
         }
@@ -263,15 +265,17 @@ impl Star {
         if link.acked < ack && ack <= link.sent {
             link.unacked.drain(..ack - link.acked);
             link.acked = ack;
+            if link.acked == link.sent {
+                link.retransmit_at = None;
+            }
             if link.has_backlog {
-                link.send_at = Some(now);
-            } else if link.unacked.is_empty() {
-                link.send_at = None;
+                link.flush_at = Some(now);
             }
         }
 
         // A delta starts at the last ack its sender got from us, so we already have every earlier
         // value, unless we have restarted since.
+        let is_progress = offset + values.len() > link.received;
         link.received = link.received.max(offset + values.len());
         // Acknowledge duplicates too, in case the first ack was dropped.
         if !values.is_empty() && link.ack_at.is_none() {
@@ -280,7 +284,7 @@ impl Star {
 
         // The sender of a full delta can send nothing new until it has our ack.
         let values = Vec::from_iter(values.iter().map(Value::new));
-        if count_to_fill(&values, FULL_DELTA).is_some() {
+        if is_progress && count_to_fill(&values, FULL_DELTA).is_some() {
             link.ack_at = Some(now);
         }
 
@@ -293,10 +297,9 @@ impl Star {
     /// Sends whatever is due, at most one message per neighbour. Call this after handling new
     /// messages, and at the time returned by [`Star::poll_timeout`].
     pub fn end_turn(&mut self, now: Instant, out: &mut Vec<u8>) {
-        let is_due = |time: Option<Instant>| time.is_some_and(|time| time <= now);
         for link in &mut self.links {
             debug_assert!((link.acked..=link.acked + link.unacked.len()).contains(&link.sent));
-            if !is_due(link.send_at) && !is_due(link.ack_at) {
+            if link.deadline().is_none_or(|time| time > now) {
                 continue;
             }
 
@@ -313,30 +316,23 @@ impl Star {
             let count = values.len();
             link.sent = link.acked + count;
             link.has_backlog = count < link.unacked.len();
-            link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER);
+            link.flush_at = None;
+            link.retransmit_at = (count > 0).then_some(now + RETRANSMIT_AFTER);
             link.ack_at = None;
         }
     }
 
     /// Call this with the `time` that it took to write the deltas. The node could read no acks
-    /// meanwhile, so one slow write would otherwise cause the next.
+    /// meanwhile, so a slow write would otherwise cause a retransmission, which is as slow again.
     pub fn postpone_retransmissions(&mut self, time: Duration) {
         for link in &mut self.links {
-            let has_sent_all = link.sent == link.acked + link.unacked.len();
-            if has_sent_all || link.has_backlog {
-                link.send_at = link.send_at.map(|deadline| deadline + time);
-            }
+            link.retransmit_at = link.retransmit_at.map(|deadline| deadline + time);
         }
     }
 
     /// Returns when the next message is due, or `None` if there is nothing to send.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        // Both deadlines of each link, without those that are `None`.
-        self.links
-            .iter()
-            .flat_map(|link| [link.send_at, link.ack_at])
-            .flatten()
-            .min()
+        self.links.iter().filter_map(Link::deadline).min()
     }
 }
 

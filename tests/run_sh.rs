@@ -312,7 +312,7 @@ fn an_optimised_build_is_preferred_while_it_is_up_to_date() {
     tree.check("first", &["efficient --virtual"]);
 }
 
-/// The command in the star's header.
+/// The command in the star's page of the manual.
 const STAR: &str = "rustc --edition 2024 -O src/star.rs";
 
 #[test]
@@ -338,7 +338,7 @@ fn the_testbed_does_not_contain_the_star() {
 
 #[test]
 fn the_star_needs_only_its_three_modules() {
-    assert!(include_str!("../src/star.rs").contains(STAR));
+    assert!(include_str!("../src/docs/star.md").contains(STAR));
     let dir = empty_dir("star-alone");
     let unoptimised = STAR.replace(" -O ", " ");
     let script = format!(

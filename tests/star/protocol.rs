@@ -3,6 +3,10 @@
 //!
 //! These tests know the star's timers, so they need an update when you change its design.
 
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use crate::Star;
 use crate::timeline::Node;
 use crate::wire::{self, Body, READ, broadcast, delta, init, only_ack};
 
@@ -120,6 +124,17 @@ fn an_ack_does_not_cancel_the_next_batch() {
     hub.at(300).receives("n1", delta([7, 8]));
     hub.at(400).receives("n2", only_ack(1));
     hub.at(490).sends("n2", delta([8]).offset(1));
+}
+
+#[test]
+fn an_ack_of_all_that_was_sent_lets_a_late_batch_run_its_time() {
+    let mut hub = Node::hub();
+    hub.at(0).receives("n1", delta([7]));
+    hub.at(190).sends("n2", delta([7]));
+    hub.at(1000).sends("n1", only_ack(1));
+    hub.at(1500).receives("n1", delta([8]).offset(1));
+    hub.at(1550).receives("n2", only_ack(1));
+    hub.at(1690).sends("n2", delta([8]).offset(1));
 }
 
 // Dropped, duplicated and reordered messages
@@ -288,6 +303,103 @@ fn a_backlog_waits_for_an_ack_that_makes_progress_or_a_timeout() {
     leaf.at(1500).sends("n0", delta([7, 8]).offset(1));
     leaf.at(1600).accepts(9);
     leaf.at(1600).sends("n0", delta([7, 8, 9]).offset(1));
+}
+
+// Only progress makes the star send at once. Each duplicate here is a full delta, which is the
+// only kind that is acknowledged at once.
+
+#[test]
+fn a_duplicate_gets_no_answer_at_once_on_an_idle_link() {
+    let (mut leaf, full) = (Node::leaf(), delta([long(MIB)]));
+    leaf.at(0).receives("n0", full.clone());
+    leaf.at(0).sends("n0", only_ack(1));
+    leaf.at(10).receives("n0", full);
+    leaf.at(1010).sends("n0", only_ack(1));
+}
+
+#[test]
+fn a_duplicate_does_not_flush_a_pending_batch() {
+    let mut hub = Node::before_init("n0");
+    hub.replies(&init("n0", 2), Body::InitOk);
+    let full = delta([long(MIB)]);
+    hub.at(0).receives("n1", full.clone());
+    hub.at(0).sends("n1", only_ack(1));
+
+    hub.at(10).accepts(7);
+    hub.at(20).receives("n1", full);
+    hub.at(200).sends("n1", delta([7]).ack(1));
+}
+
+#[test]
+fn a_duplicate_gets_no_answer_at_once_on_a_busy_link() {
+    let (mut leaf, full, own) = (Node::leaf(), delta([long(MIB)]), long(256));
+    leaf.at(0).accepts(&own);
+    leaf.at(0).receives("n0", full.clone());
+    leaf.at(0).sends("n0", delta([&own]).ack(1));
+    leaf.at(10).receives("n0", full);
+    leaf.at(1010).sends("n0", delta([&own]).ack(1));
+}
+
+#[test]
+fn a_duplicate_does_not_move_a_backlog_on() {
+    let (mut leaf, [first, second]) = (Node::leaf(), [MIB, MIB - 1].map(long));
+    for value in [&first, &second, "7", "8"] {
+        leaf.at(0).accepts(value);
+    }
+    leaf.at(0).sends("n0", delta([&first]));
+
+    let full = delta([long(MIB + 1)]).ack(1);
+    let next = delta([&second, "7"]).offset(1).ack(1);
+    leaf.at(10).receives("n0", full.clone());
+    leaf.at(10).sends("n0", next.clone());
+    leaf.at(20).receives("n0", full);
+    leaf.at(1020).sends("n0", next);
+}
+
+#[test]
+fn duplicates_do_not_multiply_a_backlog_in_both_directions() {
+    const COUNT: usize = 3;
+    let now = Instant::now();
+    let mut stars = [0, 1].map(|node| with_backlog(now, node, COUNT));
+
+    // The clock then stands still, and every message arrives twice.
+    let now = now + Duration::from_secs(1);
+    let mut inboxes = [VecDeque::new(), VecDeque::new()];
+    let mut bytes = 0;
+    for node in [0, 1].repeat(50) {
+        let mut out = Vec::new();
+        if let Some(line) = inboxes[node].pop_front() {
+            stars[node]
+                .handle_line(now, String::as_bytes(&line), &mut out)
+                .unwrap();
+        }
+        stars[node].end_turn(now, &mut out);
+
+        bytes += out.len();
+        assert!(bytes < 2 * 2 * COUNT * MIB, "a value is sent twice at most");
+        for line in str::from_utf8(&out).unwrap().lines() {
+            inboxes[1 - node].extend([line.to_owned(), line.to_owned()]);
+        }
+    }
+
+    for star in &mut stars {
+        let (read, mut out) = (wire::request("n", 2, READ), Vec::new());
+        star.handle_line(now, read.as_bytes(), &mut out).unwrap();
+        assert_eq!(out.len() / MIB, 2 * COUNT, "every value should arrive");
+    }
+}
+
+/// One of two stars, to which a client has given `count` values that each fill a delta.
+fn with_backlog(now: Instant, node: usize, count: usize) -> Star {
+    let id = format!("n{node}");
+    let values = (0..count).map(|index| format!("{}{node}{index}", long(MIB - 2)));
+    let mut star = Star::default();
+    for fields in [init(&id, 2)].into_iter().chain(values.map(broadcast)) {
+        let line = wire::request(&id, 1, &fields);
+        star.handle_line(now, line.as_bytes(), &mut Vec::new())
+            .unwrap();
+    }
+    star
 }
 
 // Setting up

@@ -4,9 +4,9 @@ use crate::test_size::full_or_reduced;
 use crate::*;
 
 /// The line of `end_turn` that sets the retransmission timer.
-const TIMER: &str = "link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
+const TIMER: &str = "link.retransmit_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
 
-const NO_TIMER: &str = "link.send_at = None;";
+const NO_TIMER: &str = "link.retransmit_at = None;";
 
 pub const STEPPER: &str = "-o star-stepper src/testbed/nodes/built_in/stepper.rs";
 pub const PROCESS: &str = "-o star src/star.rs";
@@ -58,7 +58,7 @@ fn assert_torture_fails(name: &str, edit: (&str, &str)) {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_without_deadlines() {
-    let edit = (".min()", ".min().filter(|_| false)");
+    let edit = ("(Link::deadline)", "(|_| None)");
     check_partition(
         "no-deadlines",
         edit,
@@ -91,9 +91,10 @@ fn the_trace_of_a_low_ack_has_only_waits_that_happened() {
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_that_retransmits_once() {
     let sent = "link.sent = link.acked + count;
-            link.has_backlog = count < link.unacked.len();";
+            link.has_backlog = count < link.unacked.len();
+            link.flush_at = None;";
     let once = "let is_new = link.acked + count > link.sent;";
-    let timer = "link.send_at = is_new.then_some(now + RETRANSMIT_AFTER);";
+    let timer = "link.retransmit_at = is_new.then_some(now + RETRANSMIT_AFTER);";
     let right = format!("{sent}\n            {TIMER}");
     assert_partition_fails("once", (&right, &format!("{once} {sent} {timer}")));
 }
@@ -115,8 +116,7 @@ fn torture_fails_a_star_that_counts_duplicates() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_whose_timer_any_ack_stops() {
-    let right = "} else if link.unacked.is_empty() {";
-    assert_torture_fails("any-ack", (right, "} else {"));
+    assert_torture_fails("any-ack", ("if link.acked == link.sent {", "{"));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::*;
 
-const TIMER: &str = "link.send_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
+const TIMER: &str = "link.retransmit_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
 
 /// The first line of the star's `main`.
 const START: &str = "let mut star = Star::default();";
@@ -63,7 +63,7 @@ fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
     home.run(0, &format!("{partition} src/star.rs"));
     assert!(messages() == of_installed, "a copy should run as our star");
 
-    home.edit("src/star.rs", TIMER, "link.send_at = None;");
+    home.edit("src/star.rs", TIMER, "link.retransmit_at = None;");
     fs::rename(home.0.join("src/star.rs"), home.0.join("src/my node.rs")).unwrap();
     let failed = home.run(1, &format!("{partition} 'src/my node.rs'"));
     failed.stdout.assert_contains(" lost");
@@ -95,8 +95,8 @@ fn a_simulated_star_has_its_own_random_numbers_and_a_date() {
 #[test]
 fn the_transcript_has_messages_at_init_and_extra_fields() {
     let home = Home::new("additions");
-    let greet = r#"for link in &mut self.links { link.ack_at = Some(now); } "init_ok" }"#;
-    home.edit("src/star.rs", "\"init_ok\"\n            }", greet);
+    let greet = "&nodes)?; for link in &mut self.links { link.ack_at = Some(now); }";
+    home.edit("src/star.rs", "&nodes)?;", greet);
     home.edit("src/star.rs", "; 3] = [", r#"; 4] = [("run", &77),"#);
 
     // Every file has the execute bit on many shared folders.
@@ -125,8 +125,8 @@ fn a_star_that_has_learnt_another_workload_runs_it() {
     let home = Home::new("counter");
     home.edit(
         "src/star.rs",
-        r#""topology" => "topology_ok""#,
-        r#""add" => "add_ok""#,
+        r#""topology" => message.reply(out, &self.id, "topology_ok""#,
+        r#""add" => message.reply(out, &self.id, "add_ok""#,
     );
     home.edit(
         "src/star.rs",

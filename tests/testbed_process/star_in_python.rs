@@ -34,12 +34,12 @@ const LOADED_LEAF: &str = r#"
 clock = lambda: ms / 1000
 send = lambda *_, values, ack, **__: print(ms, len(json.loads(values)), ack)
 init("n1", ["n0", "n1"])
-for ms in range(0, 4000, 25):
+for ms in range(0, 5000, 25):
     if ms < 150:
         add_value(b'"%0126d"' % ms, "c1")
-    if ms == 500:
+    if ms in (500, 550):
         handle_delta("n0", 0, ["x" * 2**20], 0)
-    if ms == 600:
+    if ms == 1600:
         postpone_retransmissions(1.99)
     end_turn(clock())
 "#;
@@ -54,6 +54,6 @@ fn python_star_has_the_same_rules_for_heavy_load() {
         ]);
         let overlong = " ".repeat(16 << 20) + &init("n1");
         let stdout = run_with_input(python, overlong).with_status(0).stdout;
-        assert_eq!(stdout, "0 1 0\n25 2 0\n250 6 0\n500 6 1\n3900 6 1\n");
+        assert_eq!(stdout, "0 1 0\n25 2 0\n250 6 0\n500 6 1\n1550 6 1\n4950 6 1\n");
     }
 }
