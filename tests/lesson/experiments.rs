@@ -104,7 +104,7 @@ impl Project {
 #[test]
 fn every_diff_fits_the_star_and_the_readme_has_one_of_them() {
     let experiments = find_experiments();
-    assert_eq!(experiments.len(), 8 + 3);
+    assert_eq!(experiments.len(), 8 + 4);
     assert!(experiments.iter().all(|it| apply(&it.diff) != apply("")));
 
     let readme = read("README.md");
@@ -155,12 +155,13 @@ fn every_experiment_prints_what_the_page_shows() {
         .iter()
         .find(|it| it.title.ends_with("Send each value once"));
     check_go_back_n(&project, &send_once.unwrap().diff);
+    check_restarts(&project, experiments.last().unwrap());
     check_panic(&project);
     assert!(!project.0.join("target/release").exists());
 }
 
 #[test]
-#[ignore = "builds the star's tests four times: ./run.sh lesson"]
+#[ignore = "builds the star's tests six times: ./run.sh lesson"]
 fn the_clusters_tests_pass_each_solution_but_no_uncapped_backoff() {
     let command = "./run.sh test --test star cluster";
     assert!(read(PAGE).contains(command));
@@ -174,7 +175,13 @@ fn the_clusters_tests_pass_each_solution_but_no_uncapped_backoff() {
 
     let uncapped = exercises[0].diff.replace(".min(2)", "");
     let printed = project.run(&uncapped, command);
-    assert!(printed.contains("set SEED="), "without a cap:\n{printed}");
+    for expected in ["set SEED=", " was cut off from "] {
+        assert!(printed.contains(expected), "without a cap:\n{printed}");
+    }
+
+    let renamed = "- (\"offset\", &link.acked),\n+ (\"seq\", &link.acked),";
+    let printed = project.run(renamed, &format!("{command}::a_burst"));
+    assert!(printed.contains("ignored: offset is missing"), "{printed}");
     assert!(!project.0.join("target/quick").exists());
 }
 
@@ -188,6 +195,30 @@ fn check_go_back_n(project: &Project, diff: &str) {
     for expected in ["flushes the batch after 190 ms", "\nPASS: "] {
         assert!(printed.contains(expected), "no {expected:?} in:\n{printed}");
     }
+}
+
+/// The story fails each half-solution, and the page is right about `crash`.
+fn check_restarts(project: &Project, exercise: &Experiment) {
+    let Experiment { diff, command, .. } = exercise;
+    for (bug, right, wrong) in [
+        ("no announcement", "flush_at: Some(now)", "flush_at: None"),
+        ("one announcement", " || !link.is_heard", ""),
+        (
+            "only the hub notices",
+            "if offset >",
+            "if self.is_hub && offset >",
+        ),
+    ] {
+        let printed = project.run(&diff.replace(right, wrong), command);
+        assert!(printed.contains("\nFAIL: "), "{bug}:\n{printed}");
+    }
+
+    assert!(read(PAGE).contains("`--seed 2`"));
+    let printed = project.run(diff, "./run.sh crash --virtual --bin star --seed 2");
+    assert!(
+        printed.contains("killed every node that had it"),
+        "{printed}"
+    );
 }
 
 /// With the flags of `run.sh`, even a panic inside std names the star's line.

@@ -38,10 +38,10 @@ const FILES: &[(&str, &str)] = files! {
         "away.story" "bus.story" "busy.story" "chance.story" "coin.story"
         "coins-forgotten.story" "half-cut.story" "hub-away.story" "hub-dies.story"
         "killed.story" "leader-dies.story" "lost-ack.story" "lost-answer.story" "lost.story"
-        "miscount.story" "one-way.story" "one.story" "quiet-death.story" "seat-later.story"
-        "seat-restart.story" "seat.story" "second.story" "three.story" "three-coins.story"
-        "two-coins.story" "two-logs.story" "two-sends.story" "two-votes.story" "waking.story"
-        "tricky.jsonl"
+        "miscount.story" "one-way.story" "one.story" "quiet-death.story" "restarts.story"
+        "seat-later.story" "seat-restart.story" "seat.story" "second.story" "three.story"
+        "three-coins.story" "two-coins.story" "two-logs.story" "two-sends.story" "two-votes.story"
+        "waking.story" "tricky.jsonl"
     ]
 };
 
