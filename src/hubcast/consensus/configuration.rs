@@ -148,9 +148,8 @@ struct VotedLog<'a> {
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// The sizes of the configurations that the log depends on. There are several only while a
-    /// change of the node list is uncommitted. Outside this module, a configuration is known by the
-    /// *node list* that it comes from, hence the name.
-    pub(crate) fn lists(&self) -> impl Iterator<Item = usize> {
+    /// change of the node list is uncommitted.
+    pub(crate) fn configuration_sizes(&self) -> impl Iterator<Item = usize> {
         self.durable.configuration.needed(self.durable.commit)
     }
 

@@ -283,7 +283,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let voters = (0..self.peers.len())
             .filter(|&voter| self.acked(voter) >= Some(end))
             .map(|voter| (voter, self.durable.is_admitted(voter)));
-        let needed: Vec<usize> = self.lists().collect();
+        let needed: Vec<usize> = self.configuration_sizes().collect();
         count_jointly(&needed, voters)
     }
 

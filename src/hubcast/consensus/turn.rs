@@ -167,7 +167,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// How many of `voters`, taken from the front, form a majority together with this leader. If no
     /// number does, all of them are needed.
     fn quorum_size(&self, voters: &[usize]) -> usize {
-        let configurations: Vec<usize> = self.lists().collect();
+        let configurations: Vec<usize> = self.configuration_sizes().collect();
 
         // Start at 1 to always make a second copy, even if this leader is a majority on its own.
         for count in 1..=voters.len() {

@@ -253,7 +253,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     pub fn lists(&self) -> BTreeSet<usize> {
         self.replica()
             .into_iter()
-            .flat_map(Replica::lists)
+            .flat_map(Replica::configuration_sizes)
             .collect()
     }
 

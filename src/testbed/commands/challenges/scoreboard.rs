@@ -118,35 +118,56 @@ fn compose(challenges: &Challenges, results: &[Finished], all_reports: &Path) ->
     let worst = featured.map_or(Outcome::Fail, |it| it.summary.outcome);
     let summaries = Vec::from_iter(results.iter().map(|it| (it.run.id, &it.summary)));
     let total = describe_total(challenges, results, worst);
-    let mut screen = merge_screens(&summaries, total, challenges.verbose);
-
-    let runs = challenges.runnable();
-    let remarks = describe_pairs(&runs) + &describe_programs(challenges, &runs);
-    screen.figures = if remarks.is_empty() {
-        "\n".into()
-    } else {
-        format!("\n{remarks}\n")
-    };
+    let merged = merge_screens(&summaries, total, challenges.verbose);
 
     let failed = Vec::from_iter(results.iter().filter(|it| !it.has_passed()));
-    for Finished { run, summary, .. } in &failed {
-        if challenges.verbose && !summary.screen.figures.is_empty() {
-            screen.figures += &format!("{} {}\n{}", run.id, run.title, summary.screen.figures);
-        }
-    }
+    let next = suggest_commands(challenges, &numbers(failed.iter().map(|it| it.run)));
+    let detailed = if challenges.verbose { &failed[..] } else { &[] };
 
-    screen.commands += &suggest_commands(challenges, &numbers(failed.iter().map(|it| it.run)));
-    if worst == Outcome::Pass && results.iter().flat_map(|it| &it.report).count() > 1 {
-        screen.paths = format!("reports: {}\n", all_reports.display());
-    } else if challenges.verbose && !failed.is_empty() {
-        let paths = failed.iter().flat_map(|it| &it.report);
-        screen.paths = paths
-            .map(|it| format!("report: {}\n", it.display()))
-            .collect();
-    } else if let Some(path) = featured.and_then(|it| it.report.as_ref()) {
-        screen.paths = format!("report: {}\n", path.display());
+    let has_several_reports = results.iter().flat_map(|it| &it.report).count() > 1;
+    let paths = match detailed {
+        _ if worst == Outcome::Pass && has_several_reports => {
+            format!("reports: {}\n", all_reports.display())
+        }
+        [] => name_reports(featured.as_slice()),
+        runs => name_reports(runs),
+    };
+
+    Screen {
+        figures: describe_table(challenges) + &list_figures(detailed),
+        commands: merged.commands + &next,
+        paths,
+        ..merged
     }
-    screen
+}
+
+/// The blank line that ends the table, and any remarks on it.
+fn describe_table(challenges: &Challenges) -> String {
+    let runs = challenges.runnable();
+    match describe_pairs(&runs) + &describe_programs(challenges, &runs) {
+        remarks if remarks.is_empty() => "\n".into(),
+        remarks => format!("\n{remarks}\n"),
+    }
+}
+
+/// Each run's own figures, under its title.
+fn list_figures(runs: &[&Finished]) -> String {
+    runs.iter()
+        .filter(|it| !it.summary.screen.figures.is_empty())
+        .map(|it| {
+            format!(
+                "{} {}\n{}",
+                it.run.id, it.run.title, it.summary.screen.figures
+            )
+        })
+        .collect()
+}
+
+fn name_reports(runs: &[&Finished]) -> String {
+    let paths = runs.iter().flat_map(|it| &it.report);
+    paths
+        .map(|it| format!("report: {}\n", it.display()))
+        .collect()
 }
 
 /// What to try next, given the numbers of the challenges that `failed`.
