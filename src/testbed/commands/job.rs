@@ -5,7 +5,7 @@
 //! in the [list of runs](crate::report::store::index).
 
 use std::hash::{BuildHasher, RandomState};
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -29,6 +29,7 @@ use crate::run::result::{Outcome, Ranking};
 use crate::run::{ProgressLine, run, run_virtual};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
+use crate::support::output::write_stderr;
 use crate::support::terminal::strip_controls;
 
 /// A random seed is below this number, so that it is easy to type.
@@ -143,7 +144,7 @@ fn print_previous_run(options: &Options, program: Option<&Path>) {
     {
         let text = format!("previous run: {figures}");
         let parts = Vec::from_iter(text.split(", ").map(String::from));
-        let _ = io::stderr().write_all(Layout::for_terminal().list(&parts).as_bytes());
+        write_stderr(&Layout::for_terminal().list(&parts));
     }
 }
 

@@ -1,9 +1,10 @@
 //! Messages on stderr, wrapped to the terminal's width.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 
 use crate::report::summary::Layout;
 use crate::support::args::caller;
+use crate::support::output::write_stderr;
 use crate::support::terminal;
 
 /// Words that start a command the user may want to copy, in addition to the testbed's own name.
@@ -18,7 +19,7 @@ pub fn print_error(text: &str) {
     if io::stderr().is_terminal() {
         text = wrap_for_terminal(&text);
     }
-    let _ = io::stderr().write_all(text.as_bytes());
+    write_stderr(&text);
 }
 
 fn add_prefix(text: &str) -> String {

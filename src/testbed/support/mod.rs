@@ -4,6 +4,7 @@ pub mod args;
 pub mod failure;
 pub mod html;
 pub mod ids;
+pub mod output;
 pub mod rng;
 pub mod terminal;
 pub mod words;

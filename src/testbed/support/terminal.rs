@@ -1,10 +1,15 @@
 //! Terminal handling: width, colours, control codes and the progress line.
 
 use std::ffi::{c_int, c_ulong};
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::iter::Peekable;
 use std::os::fd::AsRawFd;
 use std::str::Chars;
+use std::sync::OnceLock;
+use std::sync::mpsc::{self, SyncSender};
+use std::thread;
+
+use super::output::{write_stderr, write_stdout};
 
 /// The width in columns assumed for files and pipes, so that their contents are reproducible.
 const DEFAULT_WIDTH: usize = 80;
@@ -190,10 +195,9 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// Prints to stdout, stripping all control codes except the ones from [`paint`]. Errors are
-/// ignored: a closed stdout must not make the testbed exit before it has stopped its nodes.
+/// Prints to stdout, stripping all control codes except the ones from [`paint`].
 pub fn print(text: &str) {
-    let _ = io::stdout().write_all(keep_only_styles(text, is_colored()).as_bytes());
+    write_stdout(&keep_only_styles(text, is_colored()));
 }
 
 fn keep_only_styles(text: &str, is_colored: bool) -> String {
@@ -209,20 +213,34 @@ fn keep_only_styles(text: &str, is_colored: bool) -> String {
     kept + &strip_controls(&text[from..])
 }
 
-/// Redraws the progress line if stderr is interactive: a label, a bar filled to `fraction` (0 to
-/// 1), and details.
+/// The queue of the thread that draws the progress line. A run must not wait for the terminal,
+/// which Ctrl-S stops.
+static PAINTER: OnceLock<SyncSender<String>> = OnceLock::new();
+
+/// Redraws the progress line if stderr is interactive and keeps up: a label, a bar filled to
+/// `fraction` (0 to 1), and details.
 pub fn draw_progress(label: &str, fraction: f64, details: &str) {
-    replace_line(&format_progress(label, fraction, details, stderr_width()));
-}
-
-/// Erases the progress line if stderr is interactive.
-pub fn clear_progress() {
-    replace_line("");
-}
-
-fn replace_line(line: &str) {
     if is_interactive(&io::stderr()) {
-        let _ = write!(io::stderr(), "\r{line}\x1b[K");
+        let line = format_progress(label, fraction, details, stderr_width());
+        let _ = PAINTER
+            .get_or_init(start_painter)
+            .try_send(format!("\r{line}\x1b[K"));
+    }
+}
+
+fn start_painter() -> SyncSender<String> {
+    let (sender, lines) = mpsc::sync_channel::<String>(1);
+    let _ = thread::Builder::new().spawn(move || lines.iter().for_each(|it| write_stderr(&it)));
+    sender
+}
+
+/// Erases the progress line if one has been drawn.
+pub fn clear_progress() {
+    if let Some(painter) = PAINTER.get() {
+        // The queue holds one line, so it takes the second of these once all earlier ones are drawn.
+        let _ = painter.send(String::new());
+        let _ = painter.send(String::new());
+        write_stderr("\r\x1b[K");
     }
 }
 

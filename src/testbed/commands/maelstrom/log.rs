@@ -1,9 +1,10 @@
 //! Shows what `--log-stderr`, `--log-net-send` and `--log-net-recv` make Maelstrom log.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
+use crate::support::output::write_stderr;
 use crate::support::terminal::strip_controls;
 
 /// Follows Maelstrom's log as it grows.
@@ -25,8 +26,7 @@ impl Follower {
     pub fn show_new_lines(&mut self) {
         while self.file.read_until(b'\n', &mut self.line).is_ok() && self.line.ends_with(b"\n") {
             if let Some(text) = shorten(String::from_utf8_lossy(&self.line).trim_end()) {
-                // A closed stderr must not stop the run.
-                let _ = writeln!(io::stderr(), "{}", strip_controls(&text));
+                write_stderr(&(strip_controls(&text) + "\n"));
             }
             self.line.clear();
         }

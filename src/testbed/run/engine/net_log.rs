@@ -7,10 +7,9 @@
 //! net: t=0.205230 recv {"id":81,"src":"n3","dest":"n0","body":{...}}
 //! ```
 
-use std::io::{self, Write};
-
 use super::Engine;
 use crate::nodes::time_prefix;
+use crate::support::output::write_stderr;
 use crate::support::terminal::strip_controls;
 use hubcast::time::Instant;
 
@@ -30,7 +29,5 @@ impl Engine<'_> {
 
 fn write_log_line(now: Instant, event: &str, line: &[u8]) {
     let line = strip_controls(&String::from_utf8_lossy(line.trim_ascii()));
-    let text = format!("net: {}{event} {line}\n", time_prefix(now));
-    // A closed stderr must not stop the run.
-    let _ = io::stderr().write_all(text.as_bytes());
+    write_stderr(&format!("net: {}{event} {line}\n", time_prefix(now)));
 }
