@@ -14,6 +14,9 @@ mod text;
 use processes::{empty_dir, output, quote, root, run_command, write_program, write_script};
 use text::Text;
 
+/// The configuration that makes `cargo run` name the testbed.
+const RUNNER: &str = r#"target."cfg(all())".runner=["sh", "-c", "echo \"$0\" >&9"]"#;
+
 /// The calls of cargo that build `profile` and run a command line.
 fn expected_calls(profile: &str, line: &str) -> Vec<String> {
     let options = format!("--quiet --target-dir target --profile {profile}");
@@ -26,7 +29,7 @@ fn expected_calls(profile: &str, line: &str) -> Vec<String> {
         format!("build {options} --bin hubcast --bin flood --bin testbed"),
         format!("rustc {options} --bin star-stepper -- {lines} {plain}"),
         format!("rustc {options} --bin star -- {lines} -Copt-level=2"),
-        format!("run {options} --bin testbed -- {line}"),
+        format!("run --config {RUNNER} {options} --bin testbed -- {line}"),
     ];
 
     // The testbed compiles a source itself, and only real processes need the optimised star.
@@ -195,7 +198,7 @@ impl Tree {
 
     /// A tree whose test runner is built already.
     fn with_runner(name: &'static str) -> Tree {
-        static RUNNER: LazyLock<PathBuf> = LazyLock::new(|| {
+        static BUILT: LazyLock<PathBuf> = LazyLock::new(|| {
             let dir = Tree::new("runner").dir;
             run_command(2, Command::new(dir.join("run.sh")).args(["lesson", "x"]));
             dir.join("target/test-runner")
@@ -203,7 +206,7 @@ impl Tree {
 
         let tree = Tree::new(name);
         tree.touch("target/.keep", 0);
-        std::fs::hard_link(&*RUNNER, tree.dir.join("target/test-runner")).unwrap();
+        std::fs::hard_link(&*BUILT, tree.dir.join("target/test-runner")).unwrap();
         tree
     }
 
@@ -559,4 +562,47 @@ fn the_testbed_gets_the_script_name_and_the_callers_directory() {
     let variables = format!("{} from {}", script.display(), caller.display());
     let last = stdout.lines().last();
     assert_eq!(last, Some(variables.as_str()), "last line of:\n{stdout}");
+}
+
+#[test]
+fn the_testbed_gets_the_callers_environment_and_not_cargos() {
+    let tree = Tree::new("environment");
+    let manifest =
+        "[package]\nname = 'small'\nedition = '2024'\nrust-version = '1.89'\n[workspace]";
+    std::fs::write(tree.dir.join("Cargo.toml"), manifest).unwrap();
+    let program =
+        r#"fn main() { for (name, value) in std::env::vars() { println!("{name}={value}") } }"#;
+    for name in ["hubcast", "flood", "testbed"] {
+        let path = format!("src/bin/{name}.rs");
+        tree.touch(&path, 0);
+        std::fs::write(tree.dir.join(path), program).unwrap();
+    }
+
+    let mut command = Command::new(tree.dir.join("run.sh"));
+    command
+        .args(["trace", "--bin", "a.rs"])
+        .env("RUN_SH_PROFILE", "dev");
+    let own = [
+        "CARGO_BUILD_TARGET",
+        "LD_LIBRARY_PATH",
+        "name",
+        "profile",
+        "script",
+    ];
+    command.envs(own.map(|name| (name, "mine")));
+    let stdout = run_command(0, command.env_remove("CARGO_PKG_NAME")).stdout;
+
+    assert_eq!(stdout.matches("=mine\n").count(), own.len());
+    stdout.assert_lacks("CARGO_PKG_NAME");
+}
+
+#[test]
+fn every_command_names_the_rust_that_it_needs() {
+    let tree = Tree::with_runner("old-rust");
+    let old = tree.dir.join("old-rustc");
+    write_script(&old, "echo 'rustc 1.63.0'");
+    for line in ["efficient", "test", "test --test star", "lesson"] {
+        let stderr = run_command(101, tree.command(line, "").env("RUSTC", &old)).stderr;
+        stderr.assert_contains(env!("CARGO_PKG_RUST_VERSION"));
+    }
 }

@@ -1,5 +1,13 @@
 # Which build a command line gets, and how it is made. See "Builds" in src/docs/contributing.md.
 
+require_rust() (
+    command -v cargo >/dev/null || fail 127 'cargo not found; install Rust from https://rustup.rs'
+    needed=$(sed -n 's/^rust-version = "1\.\([0-9]*\).*/\1/p' Cargo.toml)
+    found=$("${RUSTC:-rustc}" -V 2>/dev/null | sed -n 's/^rustc 1\.\([0-9]*\).*/\1/p')
+    [ "${found:-$needed}" -ge "$needed" ] ||
+        fail 101 "this needs Rust 1.$needed or later, not 1.$found; try rustup update"
+)
+
 choose_profile() {
     if [ "$1" = torture ] && [ -z "$(value_of --bin "$@")" ]; then
         echo dev # It has the assertions, and can shrink a run that panics.
@@ -51,6 +59,19 @@ is_newer_than() (
 
 # Whether this testbed is up to date. It does not contain the star.
 is_current() { is_newer_than "$1" src Cargo.toml ! -path 'src/star*'; }
+
+# Builds a profile for a command line, and writes the testbed's path to descriptor 9. A config
+# file may have moved it out of target/, so `cargo run` names it, to a runner that only echoes it.
+build() {
+    unset CARGO_BUILD_TARGET CDPATH # Always build for the host.
+    set -e # bash turns this off in a command substitution.
+    build_testbed "$1"
+    build_star "$@"
+
+    runner='target."cfg(all())".runner=["sh", "-c", "echo \"$0\" >&9"]' profile=$1
+    shift
+    cargo run --config "$runner" --quiet --target-dir target --profile "$profile" --bin testbed -- "$@"
+}
 
 build_testbed() {
     testbed=target/$1/testbed time='two to four minutes' quiet=--quiet

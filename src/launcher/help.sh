@@ -37,7 +37,7 @@ print_help() {
         done
 }
 
-require_command() {
+require_command() (
     hint=''
     for name in $(sed -n 's/^@ //p' $cli/usage.txt $cli/development.txt); do
         first_two_letters=${name%"${name#??}"}
@@ -47,7 +47,7 @@ require_command() {
         esac
     done
     fail 2 "unknown command '$1';$hint $(quoted_name) help lists all commands"
-}
+)
 
 # Prints run.sh's name as it can be pasted into a shell.
 quoted_name() {

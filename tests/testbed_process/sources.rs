@@ -152,6 +152,12 @@ fn a_source_that_cannot_be_compiled_is_a_usage_error() {
     let stderr = run_command(2, without_rustc.env("PATH", "/nowhere")).stderr;
     stderr.assert_contains("rustup.rs");
 
+    let old = write_bin("old-rust", "[ \"$1\" = -V ] && echo rustc 1.63.0");
+    fs::rename(&old, old.with_file_name("rustc")).unwrap();
+    let mut with_old_rustc = home.command("trace --bin src/star.rs");
+    let stderr = run_command(2, with_old_rustc.env("PATH", old.parent().unwrap())).stderr;
+    stderr.assert_contains(env!("CARGO_PKG_RUST_VERSION"));
+
     home.edit("src/star/json.rs", "pub fn parse(", "pub parse(");
     for command in ["trace", "play", "challenges", "torture", "test -w echo"] {
         let stderr = home.run(2, &format!("{command} --bin src/star.rs")).stderr;

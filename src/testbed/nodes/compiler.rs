@@ -16,9 +16,13 @@ use std::sync::Mutex;
 
 use super::{built_in, locked};
 use crate::support::failure::{Failure, with_path};
+use crate::support::output::write_stderr;
 
 /// The environment variable that names the directory of a parent's builds.
 const SHARED: &str = "HUBCAST_BUILDS";
+
+/// The oldest Rust that compiles the star and the stepper.
+const MIN_RUST: &str = env!("CARGO_PKG_RUST_VERSION");
 
 /// The directory of this process's builds, and the process that deletes it.
 static BUILDS: Mutex<Option<(PathBuf, Child)>> = Mutex::new(None);
@@ -76,6 +80,9 @@ pub fn compile(source: &Path, product: Product) -> Result<PathBuf, Failure> {
         Ok(Build::PrivateMain) => {
             format!("cannot simulate {name}: declare its `main` as `pub fn main`")
         }
+        Ok(Build::Failed) if is_rustc_too_old() == Some(true) => {
+            format!("cannot compile {name}: this needs Rust {MIN_RUST} or later; try rustup update")
+        }
         Ok(Build::Failed) => format!(
             "cannot compile {name} {how}, with `rustc --edition 2024` and no crates; an executable \
              from `cargo build` works too, without --virtual"
@@ -85,6 +92,13 @@ pub fn compile(source: &Path, product: Product) -> Result<PathBuf, Failure> {
              or pass an executable to --bin"
         ),
     }))
+}
+
+/// Whether `rustc` is older than [`MIN_RUST`]; `None` if it does not say.
+fn is_rustc_too_old() -> Option<bool> {
+    let minor = |version: &str| version.split('.').nth(1)?.parse::<u32>().ok();
+    let version = Command::new("rustc").arg("-V").output().ok()?.stdout;
+    Some(minor(str::from_utf8(&version).ok()?)? < minor(MIN_RUST)?)
 }
 
 /// The optimisation and the checks match those that `run.sh` gives the star.
@@ -132,8 +146,9 @@ fn compile_stepper(mut rustc: Command, star: &Path) -> io::Result<Build> {
         return Ok(Build::Done);
     }
 
-    let _ = io::stderr().write_all(&ended.stderr);
-    if String::from_utf8_lossy(&ended.stderr).contains("`main` is private") {
+    let errors = String::from_utf8_lossy(&ended.stderr);
+    write_stderr(&errors);
+    if errors.contains("`main` is private") {
         return Ok(Build::PrivateMain);
     }
     Ok(Build::Failed)
