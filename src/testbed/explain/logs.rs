@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use super::ExplainedRun;
 use crate::nodes::diagnosis::{Diagnosis, Excerpt, is_fatal};
 use crate::nodes::log_path;
-use crate::nodes::processes::BATCH_INTERVAL;
 use crate::recording::reader::{Party, Recorded};
 use crate::support::words::abridge;
 
@@ -93,19 +92,6 @@ fn quote_message_before_crash(
         .iter()
         .filter(|it| it.dest == Party::Node(node));
     let received = received.filter(|it| it.arrived.is_some_and(|at| at.time <= logged));
-
-    // A batched log cannot tell which of its batch's messages came before the crash.
-    let times = received.clone().filter_map(|it| it.arrived);
-    let in_batch = times
-        .filter(|at| logged - at.time <= BATCH_INTERVAL)
-        .count();
-    let was_batched = diagnosis
-        .batched
-        .is_some_and(|(first, last)| first < logged && logged <= last);
-    if was_batched && in_batch > 1 {
-        return None;
-    }
-
     let last = received.max_by_key(|it| it.arrived)?;
     let body = abridge(last.body.load());
     Some(format!("{body} from {}", run.name(last.src)))

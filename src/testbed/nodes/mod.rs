@@ -2,7 +2,8 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`processes`] | any program as a node; [`signals`] stops them, [`stalls`] detects CPU starvation |
+//! | [`processes`] | any program as a node; [`stalls`] detects CPU starvation |
+//! | [`group`], [`signals`] | stop a node with its children, also when the testbed gets a signal |
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`built_in`], [`sans_io`] | `flood` and the star in virtual time |
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
@@ -23,6 +24,7 @@ pub mod cpu;
 pub mod diagnosis;
 pub mod disk;
 pub mod file_limit;
+pub mod group;
 pub mod intake;
 pub mod memory_limit;
 mod node_log;

@@ -1,15 +1,16 @@
-//! Waits for many pipes at once, with poll(2).
+//! Waits for many pipes at once, with poll(2), and looks into them.
 //!
 //! This module needs `unsafe` code, because std cannot do that.
 #![allow(unsafe_code)]
 
-use std::ffi::{c_int, c_short};
+use std::ffi::{c_int, c_short, c_ulong};
 use std::fs::File;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
+use super::group::IS_LINUX;
 use super::pollfd::Nfds;
 pub use super::pollfd::{POLLIN, PollFd};
 
@@ -26,8 +27,18 @@ pub fn entry(pipe: Option<&impl AsRawFd>, events: c_short) -> PollFd {
 }
 
 /// Waits until an entry is ready, and returns how many are. It may return 0 before the `timeout`.
-pub fn wait(entries: &mut [PollFd], timeout: Duration) -> usize {
-    usize::try_from(call_poll(entries, timeout)).unwrap_or(0)
+///
+/// # Errors
+///
+/// If the OS rejects the call, for example for lack of memory.
+pub fn wait(entries: &mut [PollFd], timeout: Duration) -> io::Result<usize> {
+    if let Ok(count) = usize::try_from(call_poll(entries, timeout)) {
+        return Ok(count);
+    }
+    match io::Error::last_os_error() {
+        error if error.kind() == ErrorKind::Interrupted => Ok(0),
+        error => Err(error),
+    }
 }
 
 /// poll(2) counts whole milliseconds, and rounding up would delay every message. So the last one
@@ -73,4 +84,19 @@ pub fn make_nonblocking(pipe: impl Into<OwnedFd>) -> io::Result<File> {
     let socket = UnixStream::from(pipe.into());
     socket.set_nonblocking(true)?;
     Ok(OwnedFd::from(socket).into())
+}
+
+/// How many unread bytes are in this pipe. `None` if the OS cannot tell: on macOS and the BSDs this
+/// only works on the read end.
+pub fn pipe_length(pipe: &File) -> Option<usize> {
+    /// Linux's FIONREAD.
+    const PIPE_LENGTH: c_ulong = 0x541b;
+    unsafe extern "C" {
+        fn ioctl(file: c_int, request: c_ulong, ...) -> c_int;
+    }
+
+    let mut length: c_int = 0;
+    // SAFETY: FIONREAD stores an integer at this address, and the file is open during the call.
+    let is_known = IS_LINUX && unsafe { ioctl(pipe.as_raw_fd(), PIPE_LENGTH, &mut length) } == 0;
+    usize::try_from(length).ok().filter(|_| is_known)
 }

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
-use super::signals::find_group;
+use super::group::find_group;
 
 /// Lists a directory's numeric entries.
 pub(super) fn list_numeric_entries(dir: &str) -> Vec<u32> {

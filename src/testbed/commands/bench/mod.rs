@@ -12,7 +12,7 @@ use std::path::Path;
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::nodes::signals::Group;
+use crate::nodes::group::Group;
 use crate::recording::cleanup;
 use crate::support::args::caller;
 use crate::support::failure::Failure;

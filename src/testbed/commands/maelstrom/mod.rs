@@ -19,8 +19,8 @@ use std::time::{Duration, Instant};
 
 use super::{check_for_signal, handle_signals, programs_on_path};
 use crate::nodes::diagnosis::Diagnosis;
+use crate::nodes::group::Group;
 use crate::nodes::log_path;
-use crate::nodes::signals::Group;
 use crate::recording::MESSAGES;
 use crate::report::store::MAELSTROM_LOG;
 use crate::run::evidence;

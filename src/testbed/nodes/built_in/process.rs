@@ -222,7 +222,10 @@ impl Stepper {
         let mut elapsed = Duration::ZERO;
         while elapsed < MAX_TURN {
             let start = std::time::Instant::now();
-            let ready = poll::wait(&mut entries, MAX_WAIT);
+            let ready = match poll::wait(&mut entries, MAX_WAIT) {
+                Ok(ready) => ready,
+                Err(error) => return TurnEnd::Exited(format!("cannot wait for it: {error}")),
+            };
 
             if ready == 1 && entries[0].revents != 0 {
                 return self.end_turn();

@@ -81,8 +81,6 @@ pub struct Diagnosis {
     tail_size: usize,
     /// When the last chunk was written, if that is known.
     now: Option<Instant>,
-    /// Between these two times, lines may have been read, and timed, up to one batch late.
-    pub batched: Option<(Instant, Instant)>,
     /// The start of a line that has no newline yet.
     partial: Vec<u8>,
     errors: Errors,
@@ -176,7 +174,6 @@ impl Diagnosis {
     /// Takes over the log, the data races and the exceptions of the node's previous process.
     pub fn inherit(&mut self, previous: &Diagnosis) {
         self.length += previous.length;
-        self.batched = previous.batched;
         self.races.clone_from(&previous.races);
         self.traces.inherit(&previous.traces);
     }

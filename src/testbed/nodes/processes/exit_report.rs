@@ -22,7 +22,7 @@ impl Processes {
         let partial_line = self.partial_line(index);
         let node = &self.nodes[index];
         let has_output = node.output.since_newline.is_some();
-        let is_running = node.output.pipe.is_some();
+        let is_running = node.output.pipe.is_some() && !node.group.has_exited();
         if !is_running {
             return self.end_and_describe(index, &partial_line, has_output);
         }
@@ -104,7 +104,7 @@ impl Processes {
 
     /// Kills a node unless it has exited, and describes its status and the end of its stderr.
     fn end_and_describe(&mut self, index: usize, partial_line: &str, has_output: bool) -> String {
-        let (mut end, state) = match self.nodes[index].end() {
+        let (mut end, state) = match self.end_node(index) {
             End::Exited(status) => (status, ProcessState::Ended),
             End::Killed => ("the process is still running".into(), ProcessState::Running),
         };
@@ -117,8 +117,11 @@ impl Processes {
         }
         if has_ended && !has_output {
             // Perhaps the node could not find a file.
-            end += &script_hint(&self.program);
-            hints += &format!("\nits working directory was {}", self.dir.display());
+            end += &script_hint(&self.launcher.program);
+            hints += &format!(
+                "\nits working directory was {}",
+                self.launcher.dir.display()
+            );
         }
         if has_ended && let Some(limit) = memory_limit::describe() {
             // The Go, Java and JavaScript runtimes reserve gigabytes at startup.

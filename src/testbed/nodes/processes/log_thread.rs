@@ -1,17 +1,20 @@
-//! The one thread that serves all [logs](super::log), so that a slow disk or terminal delays no
-//! delivery.
+//! The one thread that serves all [logs](super::log), so that a slow disk delays no delivery.
 
 use std::fs::File;
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
 use std::iter::zip;
+use std::path::Path;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, Mutex};
-use std::thread;
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant as Clock};
 
-use super::EXIT_TIMEOUT;
+use super::forwarder::Forwarder;
 use super::log::{Log, Stderr};
+use super::{EXIT_TIMEOUT, Logging};
 use crate::nodes::poll::{self, POLLIN};
+use crate::nodes::{NodeLog, log_path};
+use crate::support::failure::{Failure, describe_path};
 use hubcast::time::Instant;
 
 /// Bytes per read: the capacity of a Linux pipe.
@@ -20,11 +23,8 @@ const READ_SIZE: usize = 64 << 10;
 /// This many reads empty even a pipe of 1 MiB, unless its node keeps writing.
 const MAX_READS: usize = 17;
 
-/// How often a batched log is read.
-pub const BATCH_INTERVAL: Duration = Duration::from_millis(20);
-
-/// How often the logs are [reviewed](Log::review).
-const REVIEW_INTERVAL: Duration = Duration::from_millis(500);
+/// How often the logs are written to disk.
+const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Something for the thread to do.
 pub enum Request {
@@ -32,30 +32,49 @@ pub enum Request {
     Follow(usize, File, Arc<Mutex<Stderr>>),
     /// Store all that has been logged so far, and then reply.
     CatchUp(Sender<()>),
+    /// Store the same, and end.
+    Stop,
 }
 
-/// The handle of the thread, which ends when this is dropped.
+/// The handle of the thread. Dropping it waits until every line is stored and shown.
 #[derive(Debug)]
 pub struct LogThread {
     requests: Sender<Request>,
     /// A byte in this pipe wakes the thread for a request.
     bell: PipeWriter,
+    reader: Option<JoinHandle<io::Result<()>>>,
+    printer: Option<JoinHandle<()>>,
 }
 
 impl LogThread {
-    /// Starts the thread for a run that `began` then. If it `is_live`, nothing is batched.
-    pub fn start(logs: Vec<Log>, began: Clock, is_live: bool) -> io::Result<LogThread> {
-        let (requests, inbox) = mpsc::channel();
-        let (their_bell, bell) = io::pipe()?;
-        let chunk = vec![0; READ_SIZE];
+    /// Opens the logs of these `nodes` in `dir`, and starts the thread for a run that `began` then.
+    pub fn start(
+        nodes: &[String],
+        dir: &Path,
+        logging: Logging,
+        began: Clock,
+    ) -> Result<LogThread, Failure> {
+        let forwarding = logging
+            .is_forwarded
+            .then(|| Forwarder::start(dir.join("node-logs")));
+        let (forwarder, printer) = forwarding.transpose().map_err(Failure::no_thread)?.unzip();
+        let logs = nodes.iter().map(|it| open_log(dir, it, forwarder.clone()));
         let reader = Reader {
-            logs,
-            chunk,
+            logs: logs.collect::<Result<_, _>>()?,
+            chunk: vec![0; READ_SIZE],
             began,
-            is_live,
+            is_live: logging.is_live,
         };
-        thread::Builder::new().spawn(move || reader.run(their_bell, &inbox))?;
-        Ok(LogThread { requests, bell })
+
+        let (requests, inbox) = mpsc::channel();
+        let (their_bell, bell) = io::pipe().map_err(Failure::no_thread)?;
+        let reader = thread::Builder::new().spawn(move || reader.run(their_bell, &inbox));
+        Ok(LogThread {
+            requests,
+            bell,
+            reader: Some(reader.map_err(Failure::no_thread)?),
+            printer,
+        })
     }
 
     pub fn request(&self, request: Request) {
@@ -69,12 +88,30 @@ impl LogThread {
         self.request(Request::CatchUp(done));
         let _ = reply.recv_timeout(EXIT_TIMEOUT);
     }
+
+    /// Returns the error that has ended the thread, if one has.
+    pub fn check(&mut self) -> io::Result<()> {
+        let ended = self.reader.take_if(|reader| reader.is_finished());
+        ended.and_then(|it| it.join().ok()).unwrap_or(Ok(()))
+    }
 }
 
 impl Drop for LogThread {
     fn drop(&mut self) {
-        self.catch_up();
+        self.request(Request::Stop);
+        let _ = self.reader.take().map(JoinHandle::join);
+        let _ = self.printer.take().map(JoinHandle::join);
     }
+}
+
+fn open_log(dir: &Path, name: &str, mut forwarder: Option<Forwarder>) -> Result<Log, Failure> {
+    let file = NodeLog::open(dir, name).map_err(|error| {
+        Failure::new(format!("{}: {error}", describe_path(&log_path(dir, name))))
+    })?;
+    if let Some(forwarder) = &mut forwarder {
+        forwarder.name = name.into();
+    }
+    Ok(Log::new(file, forwarder))
 }
 
 struct Reader {
@@ -85,60 +122,46 @@ struct Reader {
 }
 
 impl Reader {
-    fn run(mut self, mut bell: PipeReader, requests: &Receiver<Request>) {
-        let (mut batch_at, mut review_at) = (Instant::ZERO, Instant::ZERO);
+    fn run(mut self, mut bell: PipeReader, requests: &Receiver<Request>) -> io::Result<()> {
+        let mut flush_at = Instant::ZERO;
         loop {
-            // Once a batch is due, the next line of any log starts it.
-            let until_batch = batch_at - self.now();
-            let is_batch_due = until_batch.as_millis() == 0;
-            let mut entries = Vec::from_iter(self.logs.iter().map(|log| {
-                let is_watched = is_batch_due || !log.is_batched;
-                poll::entry(log.pipe.as_ref().filter(|_| is_watched), POLLIN)
-            }));
+            let pipes = self.logs.iter().map(|log| log.pipe.as_ref());
+            let mut entries = Vec::from_iter(pipes.map(|pipe| poll::entry(pipe, POLLIN)));
             entries.push(poll::entry(Some(&bell), POLLIN));
-            poll::wait(
-                &mut entries,
-                if is_batch_due {
-                    REVIEW_INTERVAL
-                } else {
-                    until_batch
-                },
-            );
+            poll::wait(&mut entries, FLUSH_INTERVAL)?;
 
-            let now = self.now();
             for (log, _) in zip(&mut self.logs, &entries).filter(|(_, it)| it.revents != 0) {
                 log.read(Instant::ZERO + self.began.elapsed(), &mut self.chunk);
-                if log.is_batched {
-                    batch_at = now + BATCH_INTERVAL;
-                }
             }
 
-            if self.is_live {
+            if self.is_live || self.now() >= flush_at {
                 self.logs.iter_mut().for_each(Log::flush);
-            } else if now >= review_at {
-                self.logs.iter_mut().for_each(|log| log.review(now));
-                review_at = now + REVIEW_INTERVAL;
+                flush_at = self.now() + FLUSH_INTERVAL;
             }
 
             if entries[self.logs.len()].revents != 0 {
-                let _ = bell.read_exact(&mut [0]);
-                let Ok(request) = requests.recv() else { return };
-                self.handle(request);
+                bell.read_exact(&mut [0])?;
+                match requests.recv().unwrap_or(Request::Stop) {
+                    Request::Follow(node, pipe, stderr) => {
+                        self.drain(node);
+                        self.logs[node].follow(pipe, stderr);
+                    }
+                    Request::CatchUp(done) => {
+                        self.drain_all();
+                        let _ = done.send(());
+                    }
+                    Request::Stop => break,
+                }
             }
         }
+
+        self.drain_all();
+        self.logs.iter_mut().for_each(Log::close);
+        Ok(())
     }
 
-    fn handle(&mut self, request: Request) {
-        match request {
-            Request::Follow(node, pipe, stderr) => {
-                self.drain(node);
-                self.logs[node].follow(pipe, stderr);
-            }
-            Request::CatchUp(done) => {
-                (0..self.logs.len()).for_each(|node| self.drain(node));
-                let _ = done.send(());
-            }
-        }
+    fn drain_all(&mut self) {
+        (0..self.logs.len()).for_each(|node| self.drain(node));
     }
 
     fn drain(&mut self, node: usize) {

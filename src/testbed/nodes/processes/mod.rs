@@ -1,7 +1,8 @@
 //! Nodes as real processes on the real clock.
 //!
 //! **Threads.** The engine's own thread serves every stdin and stdout, in [one poll loop](router).
-//! A second one [copies all logs](log_thread), and a third [watches for stalls](super::stalls).
+//! A second one [copies all logs](log_thread), and a third [watches for stalls](super::stalls). With
+//! `--log-stderr`, a fourth [prints the logs](forwarder).
 //!
 //! **Limits.** Every buffer is bounded. Of a node's output, we hold one read and an unfinished line
 //! of up to 16 MiB. The rest queues in its pipe, so a testbed that cannot keep up slows the nodes
@@ -14,8 +15,10 @@
 //! is killed, the nodes see EOF on stdin.
 
 mod exit_report;
+mod forwarder;
 mod go_programs;
 mod hints;
+mod launcher;
 mod log;
 mod log_thread;
 mod pipes;
@@ -23,11 +26,8 @@ mod process;
 mod readers;
 mod router;
 
-use std::collections::VecDeque;
-use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
@@ -36,19 +36,20 @@ use super::cpu::{self, CpuUsage};
 use super::diagnosis::Diagnosis;
 use super::intake::StoppedReader;
 use super::stalls::{Stall, Watch};
-use super::{Host, NodeLog, Overdue, file_limit, log_path, signals};
-use crate::support::failure::{Failure, FailureKind, describe_path};
+use super::{Host, Overdue, file_limit, log_path, signals};
+use crate::support::failure::{Failure, FailureKind};
 use crate::support::words::plural;
 pub use hints::{build_hint, error_hint};
-use hints::{is_plain_script, script_hint};
 use hubcast::json::Json;
 use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
-use log::Log;
-pub use log_thread::BATCH_INTERVAL;
+use launcher::Launcher;
+pub use launcher::{DATA_DIR, with_absolute_paths};
 use log_thread::LogThread;
 use pipes::{Event, Input, Output};
 use process::{End, Process};
+use readers::Readers;
+use router::Router;
 
 /// How many bytes of an unterminated line are shown; enough to recognise it.
 const MAX_SHOWN: usize = 200;
@@ -66,28 +67,18 @@ const DUMP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How many lines of output to keep after closing the nodes' stdin.
 const MAX_LATE_LINES: usize = 10_000;
 
-/// How long a node that has closed its outputs may take to exit. The OS closes a process's files
-/// before it terminates.
-const EXIT_DELAY: Duration = Duration::from_millis(20);
-
-/// How often to check whether a node has exited.
+/// How often to check on a node that is expected to exit.
 const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// How often to check for signals while waiting.
-const SIGNAL_INTERVAL: Duration = Duration::from_millis(100);
-
-/// The shortest backlog that is recorded.
-const MIN_BACKLOG: Duration = Duration::from_millis(100);
-
-/// hubcast's option for its journal directory.
-pub const DATA_DIR: &str = "--data-dir";
+/// How often to check on the running nodes, and for signals, which may go to another thread.
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What to do with the nodes' stderr, besides logging it.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Logging {
     /// Whether it also goes to the testbed's stderr.
     pub is_forwarded: bool,
-    /// Whether each line is timed and stored at once, as a story needs.
+    /// Whether each line is stored at once, as a story needs.
     pub is_live: bool,
 }
 
@@ -97,25 +88,11 @@ pub struct Processes {
     nodes: Vec<Process>,
     /// This is dropped after the nodes, so it gets their last lines.
     log_thread: LogThread,
-    /// The nodes that have events for the engine, in the order of their turns.
-    turns: VecDeque<usize>,
-    polled_at: Instant,
-    /// When a poll that did not wait last found no line.
-    found_idle_at: Instant,
-    started: std::time::Instant,
+    router: Router,
+    readers: Readers,
     /// Measures how long the nodes and the testbed are starved of CPU.
     watch: Watch,
-    /// When the engine last found no line waiting.
-    caught_up_at: Instant,
-    /// The periods in which it never did.
-    backlogs: Vec<Backlog>,
-    /// When the nodes' stdin pipes were last sampled.
-    sampled_at: Instant,
-    // The remaining fields are for restarting nodes.
-    program: PathBuf,
-    args: Vec<String>,
-    /// The run's directory, which is the nodes' working directory.
-    dir: PathBuf,
+    launcher: Launcher,
     /// The nodes' log paths, as shown to the user.
     logs: Vec<PathBuf>,
 }
@@ -140,24 +117,19 @@ impl Processes {
     ) -> Result<Processes, Failure> {
         file_limit::check_room_for(nodes.len())?;
 
-        let logs = nodes.iter().map(|name| open_log(dir, name, logging));
-        let logs = logs.collect::<Result<_, _>>()?;
-        let started = std::time::Instant::now();
-        let log_thread = LogThread::start(logs, started, logging.is_live);
-        let mut processes = Processes {
-            nodes: Vec::new(),
-            log_thread: log_thread.map_err(Failure::no_thread)?,
-            turns: VecDeque::new(),
-            polled_at: Instant::ZERO,
-            found_idle_at: Instant::ZERO,
-            started,
-            watch: Watch::start(started, file_limit::count_spare(nodes.len())),
-            caught_up_at: Instant::ZERO,
-            backlogs: Vec::new(),
-            sampled_at: Instant::ZERO,
+        let launcher = Launcher {
             program: program.to_owned(),
             args: with_absolute_paths(args),
             dir: std::fs::canonicalize(dir).map_err(Failure::cannot("find the run's directory"))?,
+        };
+        let began = std::time::Instant::now();
+        let mut processes = Processes {
+            nodes: Vec::new(),
+            log_thread: LogThread::start(nodes, dir, logging, began)?,
+            router: Router::new(began),
+            readers: Readers::default(),
+            watch: Watch::start(began, file_limit::count_spare(nodes.len())),
+            launcher,
             logs: nodes.iter().map(|name| log_path(dir, name)).collect(),
         };
 
@@ -170,51 +142,129 @@ impl Processes {
     }
 
     fn start_one(&self, index: usize) -> Result<Process, Failure> {
-        let process = Process::start(index, self.build_command(), &self.log_thread)
-            .map_err(|error| self.explain_failed_start(&error))?;
+        let process = Process::start(index, self.launcher.build_command(), &self.log_thread)
+            .map_err(|error| self.launcher.explain_failed_start(&error))?;
 
         self.watch.watch_group(index, process.group.id());
         Ok(process)
-    }
-
-    /// The command that runs a node. As in Maelstrom, sh runs a script that has no `#!` line.
-    fn build_command(&self) -> Command {
-        let mut command = Command::new(&self.program);
-        if is_plain_script(&self.program) {
-            command = Command::new("/bin/sh");
-            command.arg(&self.program);
-        }
-        // Without a backtrace, a panic inside std would not name the line of an edited star.
-        if self.program.ends_with("star") {
-            command.env("RUST_BACKTRACE", "1");
-        }
-        command.args(&self.args).current_dir(&self.dir);
-        command
-    }
-
-    /// Adds a hint to the OS's error. A flaw in the file itself is the more specific one.
-    fn explain_failed_start(&self, error: &io::Error) -> Failure {
-        let mut hint = script_hint(&self.program);
-        if hint.is_empty() {
-            hint = error_hint(error);
-        }
-        let program = self.program.display();
-        Failure::new(format!("cannot start {program}: {error}{hint}"))
     }
 
     /// Closes the nodes' stdin, waits for them to exit, and kills any that do not. The run is over,
     /// so exit statuses are ignored.
     pub fn stop(mut self) {
         self.end_input();
-        // Nodes that have closed their outputs may still be exiting. The rest are killed without a
-        // further wait.
-        thread::sleep(EXIT_DELAY);
+    }
+
+    /// Samples the nodes' input, and closes the stdout of one that has exited. The engine then gets
+    /// that node's last lines, and [`Event::Closed`].
+    fn check_nodes(&mut self) -> Result<(), Failure> {
+        self.readers.sample(&mut self.nodes, &self.router);
+
+        let is_unnoticed = |node: &Process| node.output.pipe.is_some() && node.group.has_exited();
+        if let Some(index) = self.nodes.iter().position(is_unnoticed) {
+            self.nodes[index].read_to_end();
+            self.router.turns.retain(|other| *other != index);
+            self.router.turns.push_front(index);
+        }
+
+        let logging = self.log_thread.check();
+        logging.map_err(Failure::cannot("read the nodes' logs"))
+    }
+
+    /// Returns the line that a node has written. Any other event on its stdout fails the run.
+    fn take_line(&mut self, node: usize, event: Event) -> Result<Vec<u8>, Failure> {
+        match event {
+            Event::Line(line) => {
+                self.watch_for_init_ok(node, &line);
+                Ok(line)
+            }
+            Event::TooLong => {
+                let text = format!("wrote a malformed line: more than {MAX_LINE} bytes");
+                Err(Failure::of(node, text).with_kind(FailureKind::MalformedLine))
+            }
+            Event::Closed => match self.end_node(node) {
+                End::Exited(_) => Err(Failure::died(node)),
+                End::Killed => Err(Failure::of(node, "closed its stdout")),
+            },
+        }
+    }
+
+    /// Ends a failed node and its group, and waits for its last log lines.
+    fn end_node(&mut self, index: usize) -> End {
+        let node = &mut self.nodes[index];
+        node.read_to_end();
+        node.output.events.clear();
+
+        let end = node.kill();
+        self.log_thread.catch_up();
+        end
+    }
+
+    /// Tells the watch when a node has started, because its waits count differently until then.
+    fn watch_for_init_ok(&mut self, index: usize, line: &[u8]) {
+        let node = &mut self.nodes[index];
+        if node.has_started {
+            return;
+        }
+
+        let message = Json::parse(line).unwrap_or(Json::Null);
+        let kind = message.get("body").and_then(|body| body.get("type"));
+        if kind.and_then(Json::as_str) == Some("init_ok") {
+            node.has_started = true;
+            self.watch.end_start(index);
+        }
+    }
+
+    /// Makes the Go programs among these nodes dump their goroutines, and waits until they have.
+    fn dump_goroutines_of(&mut self, nodes: Range<usize>) {
+        let nodes = &mut self.nodes[nodes];
+        let groups: Vec<u32> = nodes.iter().map(|node| node.group.id()).collect();
+
+        // On SIGQUIT, Go's runtime writes all stacks to stderr and exits.
+        let mut dumping = Vec::new();
+        for (member, group) in go_programs::find_go_processes(&groups, &self.launcher.program) {
+            if let Some(index) = groups.iter().position(|id| *id == group) {
+                nodes[index].group.quit(member);
+                dumping.push(index);
+            }
+        }
+
+        wait_for(DUMP_TIMEOUT, || {
+            dumping.retain(|&index| !nodes[index].has_finished());
+            dumping.is_empty()
+        });
+        self.log_thread.catch_up();
+    }
+
+    /// Closes these nodes' stdin and waits for them to exit. Returns all output written in the
+    /// meantime, as (node, line) pairs.
+    fn close_stdin_of(&mut self, nodes: Range<usize>) -> Vec<(usize, Vec<u8>)> {
+        let mut lines = Vec::new();
+        for node in &mut self.nodes[nodes.clone()] {
+            node.input.is_ending = true;
+            node.input.write();
+        }
+
+        // Keep reading, or the nodes would block on full pipes.
+        let deadline = self.now() + EXIT_TIMEOUT;
+        let mut running = Vec::from_iter(nodes);
+        while !running.is_empty()
+            && self.now() < deadline
+            && let Ok(event) = self.router.next_event(&mut self.nodes, EXIT_POLL_INTERVAL)
+        {
+            running.retain(|&index| !self.nodes[index].has_finished());
+            if let Some((node, Event::Line(line))) = event {
+                lines.push((node, line));
+                lines.truncate(MAX_LATE_LINES);
+            }
+        }
+        lines
     }
 }
 
 impl Host for Processes {
     fn now(&self) -> Instant {
-        Instant::ZERO + self.started.elapsed()
+        self.router.now()
     }
 
     fn send(&mut self, index: usize, line: &[u8]) -> Result<(), Failure> {
@@ -238,11 +288,13 @@ impl Host for Processes {
             if let Some(number) = signals::signal_received() {
                 return Err(Failure::new(format!("interrupted by signal {number}")));
             }
-            self.sample_inputs_if_due();
+            if self.now() - self.readers.sampled_at >= CHECK_INTERVAL {
+                self.check_nodes()?;
+            }
 
-            // Wait in short steps, because a signal may go to another thread.
-            let time = (until - self.now()).min(SIGNAL_INTERVAL);
-            match self.next_event(time) {
+            let time = (until - self.now()).min(CHECK_INTERVAL);
+            let event = self.router.next_event(&mut self.nodes, time);
+            match event.map_err(Failure::cannot("wait for the nodes"))? {
                 Some((node, event)) => return Ok(Some((node, self.take_line(node, event)?))),
                 None if self.now() < until => {}
                 None => return Ok(None),
@@ -252,10 +304,14 @@ impl Host for Processes {
 
     fn kill(&mut self, index: usize) -> Result<(), Failure> {
         let node = &mut self.nodes[index];
-        node.group.end().map_err(Failure::cannot("kill a node"))?;
+        // Our kill must not hide a crash that came just before.
+        if let End::Exited(_) = node.kill() {
+            return Err(Failure::died(index));
+        }
+
         node.input = Input::default();
         node.output = Output::default();
-        self.turns.retain(|other| *other != index);
+        self.router.turns.retain(|other| *other != index);
         Ok(())
     }
 
@@ -283,7 +339,7 @@ impl Host for Processes {
     fn cpu_usage(&self) -> Option<CpuUsage> {
         cpu::is_measurable().then(|| CpuUsage {
             nodes: self.watch.cpu_usage(),
-            elapsed: self.started.elapsed(),
+            elapsed: self.router.began.elapsed(),
             processors: thread::available_parallelism().map_or(1, usize::from),
         })
     }
@@ -293,7 +349,7 @@ impl Host for Processes {
     }
 
     fn backlogs(&self) -> Vec<Backlog> {
-        let mut backlogs = self.backlogs.clone();
+        let mut backlogs = self.router.backlogs.found.clone();
         for backlog in &mut backlogs {
             backlog.were_nodes_busy = self.watch.were_nodes_busy(&backlog.period);
         }
@@ -301,7 +357,7 @@ impl Host for Processes {
     }
 
     fn stopped_readers(&mut self) -> Vec<StoppedReader> {
-        self.find_stopped_readers()
+        self.readers.find_stopped(&mut self.nodes, &self.router)
     }
 
     fn diagnoses(&self) -> Vec<Diagnosis> {
@@ -333,8 +389,8 @@ impl Host for Processes {
 
     fn end_input(&mut self) -> Vec<(usize, Vec<u8>)> {
         // Discard earlier output.
-        self.serve_pipes(Duration::ZERO);
-        for node in self.turns.drain(..) {
+        let _ = self.router.serve_pipes(&mut self.nodes, Duration::ZERO);
+        for node in self.router.turns.drain(..) {
             self.nodes[node].output.events.clear();
         }
         self.close_stdin_of(0..self.nodes.len())
@@ -345,126 +401,11 @@ impl Host for Processes {
     }
 }
 
-impl Processes {
-    /// Returns the line that a node has written. Any other event on its stdout fails the run.
-    fn take_line(&mut self, node: usize, event: Event) -> Result<Vec<u8>, Failure> {
-        match event {
-            Event::Line(line) => {
-                self.watch_for_init_ok(node, &line);
-                Ok(line)
-            }
-            Event::TooLong => {
-                let text = format!("wrote a malformed line: more than {MAX_LINE} bytes");
-                Err(Failure::of(node, text).with_kind(FailureKind::MalformedLine))
-            }
-            // Only ending the process shows whether it had exited or was still running.
-            Event::Closed => match self.nodes[node].end() {
-                End::Exited(_) => Err(Failure::died(node)),
-                End::Killed => Err(Failure::of(node, "closed its stdout")),
-            },
-        }
-    }
-
-    /// Tells the watch when a node has started, because its waits count differently until then.
-    fn watch_for_init_ok(&mut self, index: usize, line: &[u8]) {
-        let node = &mut self.nodes[index];
-        if node.has_started {
-            return;
-        }
-
-        let message = Json::parse(line).unwrap_or(Json::Null);
-        let kind = message.get("body").and_then(|body| body.get("type"));
-        if kind.and_then(Json::as_str) == Some("init_ok") {
-            node.has_started = true;
-            self.watch.end_start(index);
-        }
-    }
-
-    /// Makes the Go programs among these nodes dump their goroutines, and waits until they have.
-    fn dump_goroutines_of(&mut self, nodes: Range<usize>) {
-        let nodes = &self.nodes[nodes];
-        let groups: Vec<u32> = nodes.iter().map(|node| node.group.id()).collect();
-
-        // On SIGQUIT, Go's runtime writes all stacks to stderr and exits.
-        let mut dumping = Vec::new();
-        for (member, group) in go_programs::find_go_processes(&groups, &self.program) {
-            if let Some(node) = nodes.iter().find(|node| node.group.id() == group) {
-                node.group.quit(member);
-                dumping.push(node);
-            }
-        }
-
-        wait_for(DUMP_TIMEOUT, || {
-            !dumping.iter().any(|node| node.is_stderr_open())
-        });
-    }
-
-    /// Closes these nodes' stdin and waits for them to exit. Returns all output written in the
-    /// meantime, as (node, line) pairs.
-    fn close_stdin_of(&mut self, nodes: Range<usize>) -> Vec<(usize, Vec<u8>)> {
-        let mut lines = Vec::new();
-        for node in &mut self.nodes[nodes.clone()] {
-            node.input.is_ending = true;
-            node.input.write();
-        }
-
-        // Keep reading, or the nodes would block on full pipes.
-        let deadline = self.now() + EXIT_TIMEOUT;
-        while self.now() < deadline
-            && self.nodes[nodes.clone()]
-                .iter()
-                .any(Process::is_any_output_open)
-        {
-            if let Some((node, Event::Line(line))) = self.next_event(EXIT_POLL_INTERVAL) {
-                lines.push((node, line));
-                lines.truncate(MAX_LATE_LINES);
-            }
-        }
-        lines
-    }
-}
-
-fn open_log(dir: &Path, name: &str, logging: Logging) -> Result<Log, Failure> {
-    let file = NodeLog::open(dir, name).map_err(|error| {
-        Failure::new(format!("{}: {error}", describe_path(&log_path(dir, name))))
-    })?;
-    Ok(Log::new(file, logging.is_forwarded.then_some(name)))
-}
-
 /// Polls a condition until it holds or `time` has passed.
 fn wait_for(time: Duration, mut has_happened: impl FnMut() -> bool) {
     let deadline = std::time::Instant::now() + time;
     while !has_happened() && std::time::Instant::now() < deadline {
         thread::sleep(EXIT_POLL_INTERVAL);
-    }
-}
-
-/// Makes path arguments absolute, for a node that runs in another directory.
-///
-/// An argument counts as a path if it exists and contains a dot or a slash. hubcast's data
-/// directory always counts, even if it does not exist yet. A plain word never does, even if it
-/// names a directory.
-pub fn with_absolute_paths(args: Vec<String>) -> Vec<String> {
-    let mut adapted = Vec::with_capacity(args.len());
-    let mut is_data_dir = false;
-    for arg in args {
-        adapted.push(match arg.split_once('=') {
-            Some((name, value)) if name.starts_with("--") && !is_data_dir => {
-                format!("{name}={}", absolute_if_path(value, name == DATA_DIR))
-            }
-            _ => absolute_if_path(&arg, is_data_dir),
-        });
-        // The option's value is the next argument.
-        is_data_dir = arg == DATA_DIR;
-    }
-    adapted
-}
-
-fn absolute_if_path(text: &str, is_data_dir: bool) -> String {
-    let is_path = is_data_dir || (text.contains(['.', '/']) && Path::new(text).exists());
-    match std::path::absolute(text) {
-        Ok(path) if is_path => path.display().to_string(),
-        _ => text.to_owned(),
     }
 }
 

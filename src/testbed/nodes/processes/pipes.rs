@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{ErrorKind, Write};
 
-use crate::nodes::signals;
+use crate::nodes::poll;
 use hubcast::stdio::{Line, Lines, MAX_LINE};
 
 /// A node's stdin.
@@ -32,7 +32,7 @@ impl Input {
                     self.written += count;
                 }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
-                // If the node has exited, its stdout will show that.
+                // A node may close its stdin. If it has exited, the next check shows that.
                 Err(_) => self.pipe = None,
             }
         }
@@ -43,7 +43,7 @@ impl Input {
 
     /// How many bytes the node has read. `None` if the OS cannot tell, or the pipe is closed.
     pub fn position(&self) -> Option<usize> {
-        let unread = signals::pipe_length(self.pipe.as_ref()?)?;
+        let unread = poll::pipe_length(self.pipe.as_ref()?)?;
         Some(self.written.saturating_sub(unread))
     }
 
@@ -65,7 +65,7 @@ pub enum Event {
 /// A node's stdout.
 #[derive(Debug, Default)]
 pub struct Output {
-    /// `None` once the node has exited, unless a child process has inherited the pipe.
+    /// `None` once either side has closed it.
     pub pipe: Option<File>,
     /// What the engine has yet to see of the last read.
     pub events: VecDeque<Event>,
@@ -84,10 +84,14 @@ impl Output {
         match self.lines.read_from(pipe) {
             Ok(count @ 1..) => self.queue_lines(count),
             Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-            Ok(0) | Err(_) => {
-                self.pipe = None;
-                self.events.push_back(Event::Closed);
-            }
+            Ok(0) | Err(_) => self.close(),
+        }
+    }
+
+    /// Stops reading, and queues the event that says so.
+    pub fn close(&mut self) {
+        if self.pipe.take().is_some() {
+            self.events.push_back(Event::Closed);
         }
     }
 

@@ -4,21 +4,24 @@ use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
-use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant as Clock};
 
 use super::log::Stderr;
 use super::log_thread::{LogThread, Request};
 use super::pipes::{Input, Output};
-use super::{EXIT_DELAY, EXIT_TIMEOUT, wait_for};
+use super::wait_for;
 use crate::nodes::diagnosis::{Diagnosis, ProcessState};
+use crate::nodes::group::{Group, KILL};
 use crate::nodes::intake::Intake;
 use crate::nodes::locked;
 use crate::nodes::poll::make_nonblocking;
-use crate::nodes::signals::{self, Group};
 
-/// How long to wait for a failed node to exit and its stderr to drain.
-const FAILED_NODE_TIMEOUT: Duration = Duration::from_millis(200);
+/// How long a failed node may take to exit. The OS closes a process's files before it terminates.
+const FAILED_NODE_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// How long we go on reading a pipe that outlives its node. A `tee` may have lines left to pass on,
+/// but a background loop holds the pipe for ever.
+const PIPE_GRACE: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub struct Process {
@@ -32,11 +35,14 @@ pub struct Process {
     pub has_started: bool,
     /// Whether the testbed has paused it.
     pub is_paused: bool,
-    /// Whether the node's stderr was open when it was killed; `None` until then.
-    was_running: Option<bool>,
+    /// When the kernel first said that it had exited.
+    exited_at: Option<Clock>,
+    /// `None` until its group is killed.
+    end: Option<End>,
 }
 
-/// How a failed node terminated.
+/// How a node terminated.
+#[derive(Clone, Debug)]
 pub enum End {
     /// It exited by itself, with this status.
     Exited(String),
@@ -65,7 +71,8 @@ impl Process {
             intake: Intake::default(),
             has_started: false,
             is_paused: false,
-            was_running: None,
+            exited_at: None,
+            end: None,
         };
         node.input.pipe = Some(make_nonblocking(stdin)?);
         node.output.pipe = Some(make_nonblocking(stdout)?);
@@ -74,39 +81,36 @@ impl Process {
         Ok(node)
     }
 
-    /// Terminates a failed node and reports how it ended.
-    ///
-    /// The only way to learn whether the node has exited is to reap it, which must not happen
-    /// before its group is killed. So this gives it time to exit, kills it, and reads its status,
-    /// which is unchanged if it had already exited. SIGKILL is ambiguous: it was ours if stderr was
-    /// still open, and someone else's otherwise.
-    pub fn end(&mut self) -> End {
+    /// Whether the node has exited, and its last lines have had time to arrive.
+    pub fn has_finished(&mut self) -> bool {
+        if self.exited_at.is_none() && self.group.has_exited() {
+            self.exited_at = Some(Clock::now());
+        }
+
+        let are_pipes_closed = self.output.pipe.is_none() && locked(&self.stderr).is_closed;
+        let is_drained = |exit: Clock| are_pipes_closed || exit.elapsed() >= PIPE_GRACE;
+        self.exited_at.is_some_and(is_drained)
+    }
+
+    /// Gives a failed node time to finish, and queues the last of its output.
+    pub fn read_to_end(&mut self) {
         wait_for(FAILED_NODE_TIMEOUT, || {
             self.output.read();
-            self.output.events.clear();
-            !self.is_any_output_open()
+            self.has_finished()
         });
-        thread::sleep(EXIT_DELAY);
-        let was_running = self.was_running.unwrap_or(self.is_stderr_open());
-        self.was_running = Some(was_running);
+        self.output.close();
+    }
 
-        let status = self.group.end();
-        // The group is dead, so its last log lines are in the pipe. They drain quickly, unless a
-        // process that left the group holds it open.
-        wait_for(EXIT_TIMEOUT, || !self.is_stderr_open());
-        match status {
-            Ok(status) if was_running && status.signal() == Some(signals::KILL) => End::Killed,
+    /// Kills the node's group, and says how the node ended. Later calls say the same.
+    pub fn kill(&mut self) -> End {
+        // It may exit between the check and the signal, and then its status is its own.
+        let was_running = !self.group.has_exited();
+        let end = match self.group.end() {
+            Ok(status) if was_running && status.signal() == Some(KILL) => End::Killed,
             Ok(status) => End::Exited(status.to_string()),
             Err(error) => End::Exited(format!("exit status unknown: {error}")),
-        }
-    }
-
-    pub fn is_stderr_open(&self) -> bool {
-        !locked(&self.stderr).is_closed
-    }
-
-    pub fn is_any_output_open(&self) -> bool {
-        self.output.pipe.is_some() || self.is_stderr_open()
+        };
+        self.end.get_or_insert(end).clone()
     }
 
     pub fn diagnosis(&self) -> Diagnosis {

@@ -3,29 +3,26 @@
 
 use std::time::Duration;
 
-use super::{MIN_BACKLOG, Processes};
-use crate::nodes::Host;
+use super::process::Process;
+use super::router::Router;
 use crate::nodes::intake::StoppedReader;
 use crate::nodes::stalls::{SUSPENSION, find_unhindered};
+use hubcast::time::Instant;
 
-/// The minimum time between samples.
-const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
+#[derive(Debug, Default)]
+pub struct Readers {
+    pub sampled_at: Instant,
+}
 
-impl Processes {
-    pub(super) fn sample_inputs_if_due(&mut self) {
-        if self.now() - self.sampled_at >= SAMPLE_INTERVAL {
-            self.sample_inputs();
-        }
-    }
-
-    fn sample_inputs(&mut self) {
-        let now = self.now();
+impl Readers {
+    pub fn sample(&mut self, nodes: &mut [Process], router: &Router) {
+        let now = router.now();
         let elapsed = now - self.sampled_at;
         self.sampled_at = now;
 
         // While the testbed does not read a node's output, the node may be blocked in a write.
-        let is_behind = elapsed >= SUSPENSION || now - self.caught_up_at >= MIN_BACKLOG;
-        for node in self.nodes.iter_mut().filter(|it| it.intake.has_unread()) {
+        let is_behind = elapsed >= SUSPENSION || router.backlogs.is_behind(now);
+        for node in nodes.iter_mut().filter(|it| it.intake.has_unread()) {
             let is_held_up = is_behind || node.is_paused;
             let free = if is_held_up { Duration::ZERO } else { elapsed };
             let position = node.input.position();
@@ -34,27 +31,23 @@ impl Processes {
     }
 
     /// The nodes that ignore their input, although the machine lets them run.
-    pub(super) fn find_stopped_readers(&mut self) -> Vec<StoppedReader> {
-        let suspects = self.list_stops();
-        let groups: Vec<u32> = suspects.iter().map(|it| self.group_of(it)).collect();
+    pub fn find_stopped(&mut self, nodes: &mut [Process], router: &Router) -> Vec<StoppedReader> {
+        let suspects = self.list_stops(nodes, router);
+        let groups = Vec::from_iter(suspects.iter().map(|it| nodes[it.node].group.id()));
         let unhindered = find_unhindered(&groups);
 
         // A starved node may have got its turn just now.
-        let mut stops = self.list_stops();
-        stops.retain(|stop| unhindered.contains(&self.group_of(stop)));
+        let mut stops = self.list_stops(nodes, router);
+        stops.retain(|stop| unhindered.contains(&nodes[stop.node].group.id()));
         stops
     }
 
-    fn list_stops(&mut self) -> Vec<StoppedReader> {
-        self.sample_inputs();
+    fn list_stops(&mut self, nodes: &mut [Process], router: &Router) -> Vec<StoppedReader> {
+        self.sample(nodes, router);
 
-        let nodes = self.nodes.iter().enumerate();
+        let nodes = nodes.iter().enumerate();
         nodes
             .filter_map(|(index, node)| node.intake.find_stop(index))
             .collect()
-    }
-
-    fn group_of(&self, stop: &StoppedReader) -> u32 {
-        self.nodes[stop.node].group.id()
     }
 }

@@ -3,45 +3,78 @@
 //! The nodes take turns, one line each, and the engine handles whatever is due between any two
 //! lines. A node's pipe is read again only once its lines are used up, so a flood slows its writer.
 
-use std::time::Duration;
+use std::collections::VecDeque;
+use std::io;
+use std::time::{Duration, Instant as Clock};
 
 use super::pipes::Event;
-use super::{MIN_BACKLOG, Processes};
-use crate::nodes::Host;
-use crate::nodes::backlog::Backlog;
+use super::process::Process;
+use crate::nodes::backlog::BacklogMeter;
 use crate::nodes::poll::{self, POLLIN, POLLOUT};
+use hubcast::time::Instant;
 
 /// How often the other pipes are served while some node has lines left.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// How often to check for a backlog, which takes a poll that does not wait.
-const CHECK_INTERVAL: Duration = Duration::from_millis(20);
+#[derive(Debug)]
+pub struct Router {
+    pub began: Clock,
+    /// The nodes that have events for the engine, in the order of their turns.
+    pub turns: VecDeque<usize>,
+    polled_at: Instant,
+    pub backlogs: BacklogMeter,
+}
 
-impl Processes {
+impl Router {
+    /// A router for a run that `began` then.
+    pub fn new(began: Clock) -> Router {
+        Router {
+            began,
+            turns: VecDeque::new(),
+            polled_at: Instant::ZERO,
+            backlogs: BacklogMeter::default(),
+        }
+    }
+
+    pub fn now(&self) -> Instant {
+        Instant::ZERO + self.began.elapsed()
+    }
+
     /// Waits up to `time` for the next event, and returns it with its node. May give up early.
-    pub(super) fn next_event(&mut self, time: Duration) -> Option<(usize, Event)> {
+    pub fn next_event(
+        &mut self,
+        nodes: &mut [Process],
+        time: Duration,
+    ) -> io::Result<Option<(usize, Event)>> {
         let now = self.now();
-        let needs_look = if self.turns.is_empty() {
-            now - self.found_idle_at >= CHECK_INTERVAL
-        } else {
-            now - self.polled_at >= POLL_INTERVAL
-        };
-        if needs_look {
-            self.serve_pipes(Duration::ZERO);
+        if self.is_look_due(now) {
+            self.serve_pipes(nodes, Duration::ZERO)?;
             if self.turns.is_empty() {
-                self.found_idle_at = now;
+                self.backlogs.note_idle(now);
             }
         }
 
         if self.turns.is_empty() {
-            self.serve_pipes(time);
-            self.caught_up_at = self.polled_at;
+            self.serve_pipes(nodes, time)?;
+            self.backlogs.note_caught_up(self.now());
         } else {
-            self.track_backlog();
+            self.backlogs.note_waiting_line(self.now());
         }
+        Ok(self.take_turn(nodes))
+    }
 
+    /// Whether to poll without waiting: to check for a backlog, or to give the other nodes a turn.
+    fn is_look_due(&self, now: Instant) -> bool {
+        if self.turns.is_empty() {
+            now >= self.backlogs.check_at
+        } else {
+            now >= self.polled_at + POLL_INTERVAL
+        }
+    }
+
+    fn take_turn(&mut self, nodes: &mut [Process]) -> Option<(usize, Event)> {
         let node = self.turns.pop_front()?;
-        let events = &mut self.nodes[node].output.events;
+        let events = &mut nodes[node].output.events;
         let event = events.pop_front()?;
         if !events.is_empty() {
             self.turns.push_back(node);
@@ -50,10 +83,10 @@ impl Processes {
     }
 
     /// Waits up to `time` until a pipe is ready, and then serves all that are.
-    pub(super) fn serve_pipes(&mut self, time: Duration) {
-        let mut entries = Vec::with_capacity(self.nodes.len());
-        let mut owners = Vec::with_capacity(self.nodes.len());
-        for (index, node) in self.nodes.iter().enumerate() {
+    pub fn serve_pipes(&mut self, nodes: &mut [Process], time: Duration) -> io::Result<()> {
+        let mut entries = Vec::with_capacity(nodes.len());
+        let mut owners = Vec::with_capacity(nodes.len());
+        for (index, node) in nodes.iter().enumerate() {
             if !node.input.queued.is_empty() {
                 entries.push(poll::entry(node.input.pipe.as_ref(), POLLOUT));
                 owners.push(index);
@@ -64,10 +97,10 @@ impl Processes {
             }
         }
 
-        let count = poll::wait(&mut entries, time);
+        let count = poll::wait(&mut entries, time)?;
         let ready = entries.iter().zip(owners).filter(|(it, _)| it.revents != 0);
         for (entry, index) in ready.take(count) {
-            let node = &mut self.nodes[index];
+            let node = &mut nodes[index];
             if entry.events == POLLOUT {
                 node.input.write();
                 continue;
@@ -79,16 +112,6 @@ impl Processes {
             }
         }
         self.polled_at = self.now();
-    }
-
-    /// Notes that a line was already waiting: the nodes write faster than the engine reads.
-    fn track_backlog(&mut self) {
-        let (start, now) = (self.caught_up_at, self.now());
-        if now - start >= MIN_BACKLOG {
-            match self.backlogs.last_mut() {
-                Some(ongoing) if ongoing.period.start == start => ongoing.extend_to(now),
-                _ => self.backlogs.push(Backlog::new(start..now)),
-            }
-        }
+        Ok(())
     }
 }

@@ -101,6 +101,46 @@ fn neither_a_kill_nor_a_crash_loses_a_line_of_the_log() {
 }
 
 #[test]
+fn an_exit_is_noticed_whoever_holds_the_pipes() {
+    for holder in ["sleep 600 &", "(while sleep 0.01; do echo >&2; done) &"] {
+        let script = format!("{holder} echo last; echo why >&2; exit 3");
+        with_nodes(&[&script], |nodes| {
+            assert_eq!(next_line(nodes, 0).unwrap(), b"last");
+            assert_eq!(next_line(nodes, 0).unwrap_err().kind, FailureKind::Died);
+            nodes.exit_report(0, None).assert_contains("status: 3");
+            fs::read_to_string(&nodes.logs[0])
+                .unwrap()
+                .assert_contains("why");
+        });
+    }
+}
+
+#[test]
+fn it_is_known_who_killed_a_node() {
+    for (script, report) in [
+        ("sleep 600 & kill -9 $$", "signal: 9"),
+        ("exec >&- 2>&-; sleep 600", "still running"),
+    ] {
+        with_nodes(&[script], |nodes| {
+            next_line(nodes, 0).unwrap_err();
+            nodes.exit_report(0, None).assert_contains(report);
+        });
+    }
+}
+
+#[test]
+fn a_pause_is_no_exit_and_a_kill_hides_none() {
+    with_nodes(&["cat", "sleep 600 & exit 3"], |nodes| {
+        nodes.pause(0).unwrap();
+        wait_for(Duration::from_secs(60), || {
+            nodes.nodes[1].group.has_exited()
+        });
+        assert!(nodes.kill(0).is_ok());
+        assert_eq!(nodes.kill(1).unwrap_err().kind, FailureKind::Died);
+    });
+}
+
+#[test]
 fn path_arguments_become_absolute() {
     let typed = "./src Cargo.toml src 1.5 --data-dir new --data-dir=new --config=./src";
     let expected = "$PWD/src $PWD/Cargo.toml src 1.5 --data-dir $PWD/new \

@@ -253,7 +253,7 @@ impl Threads {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::nodes::signals::Group;
+    use crate::nodes::group::Group;
 
     #[test]
     fn cpu_time_includes_child_processes() {
