@@ -14,9 +14,6 @@ mod text;
 use processes::{empty_dir, output, quote, root, run_command, write_program, write_script};
 use text::Text;
 
-/// The configuration that makes `cargo run` name the testbed.
-const RUNNER: &str = r#"target."cfg(all())".runner=["sh", "-c", "echo \"$0\" >&9"]"#;
-
 /// The calls of cargo that build `profile` and run a command line.
 fn expected_calls(profile: &str, line: &str) -> Vec<String> {
     let options = format!("--quiet --target-dir target --profile {profile}");
@@ -29,7 +26,7 @@ fn expected_calls(profile: &str, line: &str) -> Vec<String> {
         format!("build {options} --bin hubcast --bin flood --bin testbed"),
         format!("rustc {options} --bin star-stepper -- {lines} {plain}"),
         format!("rustc {options} --bin star -- {lines} -Copt-level=2"),
-        format!("run --config {RUNNER} {options} --bin testbed -- {line}"),
+        format!("run {options} --bin testbed -- {line}"),
     ];
 
     // The testbed compiles a source itself, and only real processes need the optimised star.
@@ -45,7 +42,7 @@ fn expected_calls(profile: &str, line: &str) -> Vec<String> {
 fn make_tools_dir(name: &str) -> PathBuf {
     let tools = empty_dir(&format!("{name}-tools"));
     for tool in [
-        "sh", "dirname", "readlink", "find", "touch", "sed", "grep", "cat",
+        "sh", "dirname", "readlink", "find", "touch", "sed", "grep", "cat", "tr",
     ] {
         let paths = ["/bin", "/usr/bin"].map(|dir| Path::new(dir).join(tool));
         let found = paths.iter().find(|path| path.exists());
@@ -180,6 +177,7 @@ impl Tree {
             "src/launcher/arguments.sh",
             "src/launcher/build.sh",
             "src/launcher/help.sh",
+            "src/launcher/locate.sh",
             "tests/runner/main.rs",
             "tests/runner/request.rs",
             "tests/runner/suite.rs",
@@ -198,7 +196,7 @@ impl Tree {
 
     /// A tree whose test runner is built already.
     fn with_runner(name: &'static str) -> Tree {
-        static BUILT: LazyLock<PathBuf> = LazyLock::new(|| {
+        static RUNNER: LazyLock<PathBuf> = LazyLock::new(|| {
             let dir = Tree::new("runner").dir;
             run_command(2, Command::new(dir.join("run.sh")).args(["lesson", "x"]));
             dir.join("target/test-runner")
@@ -206,7 +204,7 @@ impl Tree {
 
         let tree = Tree::new(name);
         tree.touch("target/.keep", 0);
-        std::fs::hard_link(&*BUILT, tree.dir.join("target/test-runner")).unwrap();
+        std::fs::hard_link(&*RUNNER, tree.dir.join("target/test-runner")).unwrap();
         tree
     }
 
@@ -567,8 +565,7 @@ fn the_testbed_gets_the_script_name_and_the_callers_directory() {
 #[test]
 fn the_testbed_gets_the_callers_environment_and_not_cargos() {
     let tree = Tree::new("environment");
-    let manifest =
-        "[package]\nname = 'small'\nedition = '2024'\nrust-version = '1.89'\n[workspace]";
+    let manifest = "[package]\nname = 'small'\nedition = '2024'\n[workspace]";
     std::fs::write(tree.dir.join("Cargo.toml"), manifest).unwrap();
     let program =
         r#"fn main() { for (name, value) in std::env::vars() { println!("{name}={value}") } }"#;
@@ -577,6 +574,10 @@ fn the_testbed_gets_the_callers_environment_and_not_cargos() {
         tree.touch(&path, 0);
         std::fs::write(tree.dir.join(path), program).unwrap();
     }
+
+    tree.touch(".cargo/config.toml", 0);
+    let config = "[target.'cfg(unix)']\nrunner = 'env'";
+    std::fs::write(tree.dir.join(".cargo/config.toml"), config).unwrap();
 
     let mut command = Command::new(tree.dir.join("run.sh"));
     command

@@ -4,7 +4,7 @@ require_rust() (
     command -v cargo >/dev/null || fail 127 'cargo not found; install Rust from https://rustup.rs'
     needed=$(sed -n 's/^rust-version = "1\.\([0-9]*\).*/\1/p' Cargo.toml)
     found=$("${RUSTC:-rustc}" -V 2>/dev/null | sed -n 's/^rustc 1\.\([0-9]*\).*/\1/p')
-    [ "${found:-$needed}" -ge "$needed" ] ||
+    [ "${found:-999}" -ge "${needed:-0}" ] ||
         fail 101 "this needs Rust 1.$needed or later, not 1.$found; try rustup update"
 )
 
@@ -61,16 +61,16 @@ is_newer_than() (
 is_current() { is_newer_than "$1" src Cargo.toml ! -path 'src/star*'; }
 
 # Builds a profile for a command line, and writes the testbed's path to descriptor 9. A config
-# file may have moved it out of target/, so `cargo run` names it, to a runner that only echoes it.
+# file may have moved it out of target/, so `cargo run` passes it to a runner that only echoes it.
 build() {
-    unset CARGO_BUILD_TARGET CDPATH # Always build for the host.
     set -e # bash turns this off in a command substitution.
-    build_testbed "$1"
-    build_star "$@"
+    unset CARGO_BUILD_TARGET CDPATH # Always build for the host.
+    { build_testbed "$1"; build_star "$@"; } 9>&- # A compiler's daemon must not hold that open.
 
-    runner='target."cfg(all())".runner=["sh", "-c", "echo \"$0\" >&9"]' profile=$1
+    profile=$1 host=$("${RUSTC:-rustc}" --print host-tuple | tr a-z.- A-Z__)
     shift
-    cargo run --config "$runner" --quiet --target-dir target --profile "$profile" --bin testbed -- "$@"
+    export "CARGO_TARGET_${host}_RUNNER=sh src/launcher/locate.sh"
+    cargo run --quiet --target-dir target --profile "$profile" --bin testbed -- "$@"
 }
 
 build_testbed() {

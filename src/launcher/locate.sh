@@ -1,0 +1,2 @@
+# The runner that `build` gives cargo.
+printf '%s\n' "$1" >&9
