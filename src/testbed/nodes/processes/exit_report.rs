@@ -7,7 +7,7 @@ use super::hints::script_hint;
 use super::process::{End, Process};
 use crate::nodes::cpu::{self, advise_flushing};
 use crate::nodes::diagnosis::ProcessState;
-use crate::nodes::stalls::describe_waits;
+use crate::nodes::stalls::{LONG_DELAY, describe_waits};
 use crate::nodes::{Host, Overdue, is_log_truncated, is_reply, memory_limit};
 use crate::support::words::duration;
 use hubcast::json::Json;
@@ -132,8 +132,14 @@ impl Processes {
         end + partial_line + &last_lines + &hints
     }
 
-    /// Lists where a node's goroutines are stuck, on lines of their own.
+    /// Lists where a node's goroutines are stuck, on lines of their own. After a long backlog, they
+    /// may just be waiting for us.
     fn describe_goroutines(&self, index: usize) -> String {
+        let mut periods = self.router.backlogs.found.iter().map(|it| &it.period);
+        if periods.any(|period| period.end - period.start >= LONG_DELAY) {
+            return String::new();
+        }
+
         let lines = self.nodes[index]
             .diagnosis()
             .stuck_goroutines(self.nodes.len());

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 
 use crate::nodes::locked;
-use crate::support::output::write_stderr;
+use crate::support::output;
 use crate::support::terminal::strip_controls;
 use crate::support::words::plural;
 
@@ -59,7 +59,7 @@ impl Forwarder {
                     let (lines, logs) = (plural(omitted, "line"), logs.display());
                     text += &format!("[{lines} left out to keep up; see {logs}]\n");
                 }
-                write_stderr(&text);
+                output::write_all(&mut io::stderr().lock(), text.as_bytes());
             }
         })?;
         Ok((forwarder, printer))

@@ -15,6 +15,7 @@ use super::{EXIT_TIMEOUT, Logging};
 use crate::nodes::poll::{self, POLLIN};
 use crate::nodes::{NodeLog, log_path};
 use crate::support::failure::{Failure, describe_path};
+use crate::support::output;
 use hubcast::time::Instant;
 
 /// Bytes per read: the capacity of a Linux pipe.
@@ -36,7 +37,7 @@ pub enum Request {
     Stop,
 }
 
-/// The handle of the thread. Dropping it waits until every line is stored and shown.
+/// The handle of the thread. Dropping it waits until every line is stored.
 #[derive(Debug)]
 pub struct LogThread {
     requests: Sender<Request>,
@@ -100,7 +101,9 @@ impl Drop for LogThread {
     fn drop(&mut self) {
         self.request(Request::Stop);
         let _ = self.reader.take().map(JoinHandle::join);
-        let _ = self.printer.take().map(JoinHandle::join);
+        if let Some(printer) = self.printer.take() {
+            output::write_after(printer);
+        }
     }
 }
 

@@ -64,7 +64,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long Go programs may take to dump their goroutines. One that catches the signal never does.
 const DUMP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How many lines of output to keep after closing the nodes' stdin.
+/// How many lines of output to keep once a node has exited, or we have closed its stdin.
 const MAX_LATE_LINES: usize = 10_000;
 
 /// How often to check on a node that is expected to exit.
@@ -163,6 +163,7 @@ impl Processes {
         let is_unnoticed = |node: &Process| node.output.pipe.is_some() && node.group.has_exited();
         if let Some(index) = self.nodes.iter().position(is_unnoticed) {
             self.nodes[index].read_to_end();
+            self.nodes[index].output.close();
             self.router.turns.retain(|other| *other != index);
             self.router.turns.push_front(index);
         }
@@ -193,9 +194,10 @@ impl Processes {
     fn end_node(&mut self, index: usize) -> End {
         let node = &mut self.nodes[index];
         node.read_to_end();
-        node.output.events.clear();
-
         let end = node.kill();
+
+        node.output.close();
+        node.output.events.clear();
         self.log_thread.catch_up();
         end
     }

@@ -90,9 +90,8 @@ impl Output {
 
     /// Stops reading, and queues the event that says so.
     pub fn close(&mut self) {
-        if self.pipe.take().is_some() {
-            self.events.push_back(Event::Closed);
-        }
+        self.pipe = None;
+        self.events.push_back(Event::Closed);
     }
 
     /// Splits off the lines after a read of `count` bytes.

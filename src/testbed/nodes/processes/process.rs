@@ -9,7 +9,7 @@ use std::time::{Duration, Instant as Clock};
 use super::log::Stderr;
 use super::log_thread::{LogThread, Request};
 use super::pipes::{Input, Output};
-use super::wait_for;
+use super::{MAX_LATE_LINES, wait_for};
 use crate::nodes::diagnosis::{Diagnosis, ProcessState};
 use crate::nodes::group::{Group, KILL};
 use crate::nodes::intake::Intake;
@@ -92,13 +92,13 @@ impl Process {
         self.exited_at.is_some_and(is_drained)
     }
 
-    /// Gives a failed node time to finish, and queues the last of its output.
+    /// Gives a failed node time to finish, and reads its output meanwhile, up to a limit.
     pub fn read_to_end(&mut self) {
         wait_for(FAILED_NODE_TIMEOUT, || {
             self.output.read();
+            self.output.events.truncate(MAX_LATE_LINES);
             self.has_finished()
         });
-        self.output.close();
     }
 
     /// Kills the node's group, and says how the node ended. Later calls say the same.
