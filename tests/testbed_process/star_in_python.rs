@@ -54,6 +54,9 @@ fn python_star_has_the_same_rules_for_heavy_load() {
         ]);
         let overlong = " ".repeat(16 << 20) + &init("n1");
         let stdout = run_with_input(python, overlong).with_status(0).stdout;
-        assert_eq!(stdout, "0 1 0\n25 2 0\n250 6 0\n500 6 1\n1550 6 1\n4950 6 1\n");
+        assert_eq!(
+            stdout,
+            "0 1 0\n25 2 0\n250 6 0\n500 6 1\n1550 6 1\n4950 6 1\n"
+        );
     }
 }

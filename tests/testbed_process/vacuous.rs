@@ -107,7 +107,7 @@ fn the_crash_preset_fails_if_no_node_was_killed() {
     let (passed, failed): (Vec<_>, Vec<_>) =
         (1..=6).map(run).partition(|text| text.contains("\nPASS"));
     for report in passed {
-        report.assert_contains("1 kill");
+        report.assert_contains("\nkill ");
     }
     failed.concat().assert_contains("no node was killed");
 }

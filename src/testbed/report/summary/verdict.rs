@@ -174,16 +174,18 @@ impl ExplainedRun {
                     .map(|names| format!("inconclusive for {names} on this busy machine ({why})")),
             );
             parts.extend(limits_with(Outcome::Fail).map(|names| format!("misses {names} ({why})")));
-        } else if self.is_over_any_limit() {
-            parts.push(format!("over a limit ({why})"));
+        } else {
+            let checks = self.check_limits(limits(&self.options));
+            parts.extend(match checks.iter().map(|check| check.outcome).max() {
+                Some(Outcome::Fail) => Some(format!("over a limit ({why})")),
+                Some(Outcome::Inconclusive) => {
+                    Some(format!("over a limit on this busy machine ({why})"))
+                }
+                Some(Outcome::Pass) | None => None,
+            });
         }
         parts.extend(self.describe_unchecked_limits());
         parts
-    }
-
-    fn is_over_any_limit(&self) -> bool {
-        let checks = self.check_limits(limits(&self.options));
-        checks.iter().any(|check| check.outcome != Outcome::Pass)
     }
 
     /// Says which of its limits `efficient` has not checked, and why.

@@ -227,7 +227,8 @@ impl RunResult {
         let counts = &self.counts;
         let load = &counts.load;
         let own_stalls = counts.stalls.iter().filter(|stall| stall.node.is_none());
-        let in_load = |stall: &Stall| stall.time.saturating_sub(stall.end - load.end);
+        let in_load =
+            |stall: &Stall| stall.end.min(load.end) - (stall.end - stall.time).max(load.start);
         let stalled: Duration = own_stalls.map(in_load).sum();
 
         let are_nodes_bound = counts.cpu.as_ref().is_some_and(|cpu| cpu.is_bottleneck());

@@ -75,7 +75,9 @@ fn check_claims(seeds: Range<u64>) {
         let has_survived = verdict
             .split_once(" despite ")
             .is_some_and(|(_, faults)| faults.contains("kill") || line.contains("flood"));
-        if verdict.contains("meets") || (has_survived && run.warnings().is_empty()) {
+        let warnings = run.warnings().concat();
+        let admits = ["had a client", "partition", "killed"].map(|it| warnings.contains(it));
+        if verdict.contains("meets") || (has_survived && !admits.contains(&true)) {
             overclaims.push(format!("seed {seed}: {line} --virtual\n  {verdict}"));
         }
     }

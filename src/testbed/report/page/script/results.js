@@ -195,7 +195,7 @@ const limitBar = (value, limitIndex, unit) => {
   const labels = limits.map(({name, limit}, k) => {
     const text = `${name}: < ${formatNumber(limit)} ${unit}`.trim();
     const style = `flex-grow: ${limit - (limits[k - 1]?.limit ?? 0)}`;
-    return element('span', {style}, value < limit ? `${text} \u2713` : `${text}, not met`);
+    return element('span', {style}, value < limit ? `${text} \u2713` : `${text}, over`);
   });
   return [
     element('div', {className: 'bar', ariaHidden: 'true'}, fill, ...ticks),
