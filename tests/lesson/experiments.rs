@@ -30,7 +30,7 @@ struct Experiment {
 
 fn find_experiments() -> Vec<Experiment> {
     let page = read(PAGE);
-    let sections = page.split("\n#").filter(|it| it.contains("```diff"));
+    let sections = page.split("\n##").filter(|it| it.contains("```diff"));
     let experiments = sections.map(|section| {
         let blocks = code_blocks(section);
         let block = |language| {
