@@ -65,7 +65,8 @@ is_current() { is_newer_than "$1" src Cargo.toml ! -path 'src/star*'; }
 build() {
     set -e # bash turns this off in a command substitution.
     unset CARGO_BUILD_TARGET CDPATH # Always build for the host.
-    { build_testbed "$1"; build_star "$@"; } 9>&- # A compiler's daemon must not hold that open.
+    # A compiler's daemon must not hold the descriptor open.
+    { build_testbed "$1"; build_star "$@"; } 9>&-
 
     profile=$1 host=$("${RUSTC:-rustc}" --print host-tuple | tr a-z.- A-Z__)
     shift
