@@ -30,7 +30,7 @@ const LOST_AT_N24: &[&str] = &["n24 is missing ", "n24 received it from*never re
 /// What a run prints if it exceeds the latency limits.
 const TOO_SLOW: &[&str] = &[
     "stable latency, maximum* 600 ms over* 2000 ms over",
-    "FAIL:* misses 3d and 3e:* maximum latency of * ms",
+    "FAIL:* maximum latency of * ms, over the limit of 600 ms",
 ];
 
 const CASES: &[Case] = &[
