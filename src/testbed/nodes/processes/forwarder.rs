@@ -18,7 +18,7 @@ use crate::support::words::plural;
 /// Lines longer than this many bytes are split.
 const MAX_LINE: usize = 64 << 10;
 
-/// How many bytes may wait for the printer.
+/// How many bytes may wait for the printer: half of what a log keeps on disk.
 const MAX_QUEUED: usize = 8 << 20;
 
 #[derive(Debug, Default)]

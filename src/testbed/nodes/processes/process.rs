@@ -20,7 +20,7 @@ use crate::nodes::poll::make_nonblocking;
 const FAILED_NODE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// How long we go on reading a pipe that outlives its node. A `tee` may have lines left to pass on,
-/// but a background loop holds the pipe for ever.
+/// but a background loop holds the pipe forever.
 const PIPE_GRACE: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]

@@ -121,7 +121,14 @@ impl Options {
                 fault.is_separation(nodes) && span.end - span.start >= enough
             });
         }
+
         let mut up_since = Duration::ZERO;
-        faults.any(|(_, span)| span.start - std::mem::replace(&mut up_since, span.end) >= enough)
+        for (_, kill) in faults {
+            if kill.start - up_since >= enough {
+                return true;
+            }
+            up_since = kill.end;
+        }
+        false
     }
 }
