@@ -89,7 +89,7 @@ const BUSY_LINK: usize = 256;
 /// neighbour can acknowledge only what we have sent.
 ///
 /// Only progress makes us send at once: a new value, or an ack that is higher than before. If a
-/// duplicate did, the answer could be duplicated in turn, and messages would multiply.
+/// duplicate did, the reply could be duplicated in turn, and messages would multiply.
 #[derive(Debug, Default)]
 struct Link {
     neighbour: String,
@@ -323,7 +323,7 @@ impl Star {
     }
 
     /// Call this with the `time` that it took to write the deltas. The node could read no acks
-    /// meanwhile, so a slow write would otherwise cause a retransmission, which is as slow again.
+    /// meanwhile, so a slow write would otherwise cause a needless retransmission.
     pub fn postpone_retransmissions(&mut self, time: Duration) {
         for link in &mut self.links {
             link.retransmit_at = link.retransmit_at.map(|deadline| deadline + time);

@@ -4,6 +4,7 @@ require_rust() (
     command -v cargo >/dev/null || fail 127 'cargo not found; install Rust from https://rustup.rs'
     needed=$(sed -n 's/^rust-version = "1\.\([0-9]*\).*/\1/p' Cargo.toml)
     found=$("${RUSTC:-rustc}" -V 2>/dev/null | sed -n 's/^rustc 1\.\([0-9]*\).*/\1/p')
+    # An unknown version passes.
     [ "${found:-999}" -ge "${needed:-0}" ] ||
         fail 101 "this needs Rust 1.$needed or later, not 1.$found; try rustup update"
 )

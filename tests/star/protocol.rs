@@ -309,7 +309,7 @@ fn a_backlog_waits_for_an_ack_that_makes_progress_or_a_timeout() {
 // only kind that is acknowledged at once.
 
 #[test]
-fn a_duplicate_gets_no_answer_at_once_on_an_idle_link() {
+fn a_duplicate_gets_no_reply_at_once_on_an_idle_link() {
     let (mut leaf, full) = (Node::leaf(), delta([long(MIB)]));
     leaf.at(0).receives("n0", full.clone());
     leaf.at(0).sends("n0", only_ack(1));
@@ -331,7 +331,7 @@ fn a_duplicate_does_not_flush_a_pending_batch() {
 }
 
 #[test]
-fn a_duplicate_gets_no_answer_at_once_on_a_busy_link() {
+fn a_duplicate_gets_no_reply_at_once_on_a_busy_link() {
     let (mut leaf, full, own) = (Node::leaf(), delta([long(MIB)]), long(256));
     leaf.at(0).accepts(&own);
     leaf.at(0).receives("n0", full.clone());
