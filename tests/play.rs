@@ -511,7 +511,7 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     let story = act(&format!("lose {id}"), &story);
     story.assert_contains("\n0 lose n0 n2\n");
     let again = session.act("now", &format!("lose {id}"), &story);
-    assert!(again.is_err_and(|error| error.contains("already arrived")));
+    assert!(again.is_err_and(|error| error.contains("already drops")));
     session.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));
     let why = session.request_json("GET /why/11", "").to_string();
     why.assert_contains_all(&["n2", "dropped"]);

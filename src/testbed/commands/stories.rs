@@ -14,7 +14,7 @@ use crate::explain::transcript;
 use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::Recorded;
 use crate::run::options::Options;
-use crate::story::{Action, Story, Subject};
+use crate::story::{Story, Subject};
 use crate::support::args::{caller, text};
 use crate::support::failure::{Failure, describe_path};
 
@@ -110,8 +110,7 @@ pub fn check_program(story: &Story, program: Option<&Program>) -> Result<(), Fai
 
 /// How long the nodes keep running after a story's last step.
 fn quiet_period(story: &Story, program: Option<&Program>) -> Duration {
-    let has_end = matches!(story.actions.last(), Some((_, Action::End)));
-    if has_end {
+    if story.has_end() {
         Duration::ZERO
     } else if is_in_memory(story, program) {
         transcript::MAX_REST

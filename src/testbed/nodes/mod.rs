@@ -47,7 +47,7 @@ use std::time::Duration;
 use crate::story::Action;
 use crate::support::failure::Failure;
 use crate::support::ids;
-use crate::world::network::DropReason;
+use crate::world::network::{DropReason, MessageFault, Timing};
 use backlog::Backlog;
 use cpu::CpuUsage;
 use diagnosis::Diagnosis;
@@ -89,14 +89,23 @@ pub trait Host {
     fn wait(&mut self, until: Instant) -> Result<Option<(usize, Vec<u8>)>, Failure>;
 
     /// Called when node `src` sends a line to another node. `id` identifies it in the recording.
-    /// The network may drop it immediately.
-    fn handle_sending(&mut self, _id: u64, _src: usize, _line: &[u8], _is_lost: bool) {}
+    fn handle_sending(
+        &mut self,
+        _id: u64,
+        _src: usize,
+        _line: &[u8],
+        _fault: Option<MessageFault>,
+    ) {
+    }
+
+    /// Called just before [`Host::send`], if the line is a message from another server.
+    fn handle_delivery(&mut self, _id: u64, _timing: Timing) {}
 
     /// Called when a message is dropped.
-    fn handle_drop(&mut self, _id: u64, _why: DropReason) {}
+    fn handle_drop(&mut self, _id: u64, _timing: Timing, _why: DropReason) {}
 
     /// Called when a message is buffered for a node that is not up.
-    fn handle_delay(&mut self, _id: u64) {}
+    fn handle_queueing(&mut self, _id: u64, _timing: Timing) {}
 
     /// Called before each step of a story.
     fn handle_step(&mut self, _step: &Action) {}

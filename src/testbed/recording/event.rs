@@ -18,6 +18,9 @@
 //! {"t":205230,"event":"stale","id":83}
 //! {"t":205230,"event":"dequeue","id":84}
 //! {"t":205230,"event":"drop","id":82,"why":"partition"}
+//! {"t":210000,"event":"delay","id":85,"by":600000}
+//! {"t":210000,"event":"duplicate","id":86,"after":50000}
+//! {"t":290000,"event":"recv","id":86,"copy":true}
 //! {"t":300000,"event":"cut","kind":"hub","src_dest":[[0,1],[1,0]]}
 //! {"t":900000,"event":"heal"}
 //! {"t":950000,"event":"kill","kind":"minority","nodes":[3,7]}
@@ -57,15 +60,28 @@ pub enum RunEvent<'a, Payload> {
     /// A message was sent. Client messages arrive instantly, so this is their only event. In long
     /// replies, such as broadcast's `read_ok`, the values are replaced by their count.
     Send { id: u64, message: Payload },
+    /// A story delays the message that was just sent.
+    Delay { id: u64, by: Duration },
+    /// A story duplicates the message that was just sent. The copy's delivery or drop has the same
+    /// `id`, and `is_copy` set.
+    Duplicate { id: u64, after: Duration },
     /// A message was delivered. This happens twice if the network duplicated it. `wire` is the
     /// delay that the network gave it, if it took longer than that.
-    Receive { id: u64, wire: Option<Duration> },
+    Receive {
+        id: u64,
+        wire: Option<Duration>,
+        is_copy: bool,
+    },
     /// `seq-kv` served this reply from an old state, in which the key had a different value.
     Stale { id: u64 },
     /// A client's request was given to its node, after waiting behind another message.
     Dequeue { id: u64 },
     /// The network or a fault dropped a message.
-    Drop { id: u64, why: DropReason },
+    Drop {
+        id: u64,
+        why: DropReason,
+        is_copy: bool,
+    },
     /// A partition began. It drops messages between these (source, destination) pairs.
     Cut {
         kind: &'a str,
@@ -182,6 +198,8 @@ impl<Payload> RunEvent<'_, Payload> {
     fn name(&self) -> &'static str {
         match self {
             RunEvent::Send { .. } => "send",
+            RunEvent::Delay { .. } => "delay",
+            RunEvent::Duplicate { .. } => "duplicate",
             RunEvent::Receive { .. } => "recv",
             RunEvent::Stale { .. } => "stale",
             RunEvent::Dequeue { .. } => "dequeue",
@@ -239,16 +257,30 @@ impl RunEvent<'_, &[u8]> {
                 object.int("id", *id as i64);
                 object.field("message").extend_from_slice(message);
             }
-            RunEvent::Receive { id, wire } => {
+            RunEvent::Delay { id, by } => {
+                object.int("id", *id as i64);
+                object.int("by", by.as_micros() as i64);
+            }
+            RunEvent::Duplicate { id, after } => {
+                object.int("id", *id as i64);
+                object.int("after", after.as_micros() as i64);
+            }
+            RunEvent::Receive { id, wire, is_copy } => {
                 object.int("id", *id as i64);
                 if let Some(wire) = wire {
                     object.int("wire", wire.as_micros() as i64);
                 }
+                if *is_copy {
+                    object.value("copy", &Json::Bool(true));
+                }
             }
             RunEvent::Stale { id } | RunEvent::Dequeue { id } => object.int("id", *id as i64),
-            RunEvent::Drop { id, why } => {
+            RunEvent::Drop { id, why, is_copy } => {
                 object.int("id", *id as i64);
                 object.word("why", why.name());
+                if *is_copy {
+                    object.value("copy", &Json::Bool(true));
+                }
             }
 
             // Faults.
@@ -311,6 +343,7 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
         let text = |name| line.get(name)?.as_str();
         let count = |name| line.get(name)?.as_count();
         let node = || read_index(line.get("node")?);
+        let is_copy = || line.get("copy") == Some(&Json::Bool(true));
 
         Some(match text("event")? {
             // Messages.
@@ -318,15 +351,25 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
                 id: count("id")?,
                 message: line.get("message")?,
             },
+            "delay" => RunEvent::Delay {
+                id: count("id")?,
+                by: Duration::from_micros(count("by")?),
+            },
+            "duplicate" => RunEvent::Duplicate {
+                id: count("id")?,
+                after: Duration::from_micros(count("after")?),
+            },
             "recv" => RunEvent::Receive {
                 id: count("id")?,
                 wire: count("wire").map(Duration::from_micros),
+                is_copy: is_copy(),
             },
             "stale" => RunEvent::Stale { id: count("id")? },
             "dequeue" => RunEvent::Dequeue { id: count("id")? },
             "drop" => RunEvent::Drop {
                 id: count("id")?,
                 why: DropReason::from_name(text("why")?)?,
+                is_copy: is_copy(),
             },
 
             // Faults.

@@ -44,14 +44,28 @@ fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<RunEvent<'st
     let stop = |trigger| RunEvent::StopReading { node: 1, trigger };
     vec![
         RunEvent::Send { id: 7, message },
-        RunEvent::Receive { id: 7, wire: None },
+        RunEvent::Delay {
+            id: 7,
+            by: Duration::from_micros(2),
+        },
+        RunEvent::Duplicate {
+            id: 7,
+            after: Duration::from_micros(2),
+        },
+        RunEvent::Receive {
+            id: 7,
+            wire: None,
+            is_copy: false,
+        },
         RunEvent::Receive {
             id: 7,
             wire: Some(Duration::from_micros(3)),
+            is_copy: true,
         },
         RunEvent::Drop {
             id: 7,
             why: DropReason::Partition,
+            is_copy: false,
         },
         RunEvent::Cut {
             kind: "hub",
@@ -107,8 +121,10 @@ fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<RunEvent<'st
 }
 
 const LINES: &str = r#"{"t":5,"event":"send","id":7,"message":{"src": "n0"}}
+{"t":5,"event":"delay","id":7,"by":2}
+{"t":5,"event":"duplicate","id":7,"after":2}
 {"t":5,"event":"recv","id":7}
-{"t":5,"event":"recv","id":7,"wire":3}
+{"t":5,"event":"recv","id":7,"wire":3,"copy":true}
 {"t":5,"event":"drop","id":7,"why":"partition"}
 {"t":5,"event":"cut","kind":"hub","src_dest":[[0,1]]}
 {"t":5,"event":"heal"}

@@ -1,12 +1,14 @@
 //! The steps of a story, and the requests and faults that they stand for.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
 use super::{Subject, WORKLOADS};
 use crate::workloads::{Load, Operation};
+use crate::world::network::MessageFault;
 
 /// The log key that stories use.
 pub const KEY: &str = "0";
@@ -29,11 +31,8 @@ pub enum Action {
     /// A client sends a transaction to this node. Each operation is a key and the value to write,
     /// or `None` for a read.
     Txn(usize, Vec<(i64, Option<i64>)>),
-    /// The network drops the nth message from the first node to the second. n = 1 is the next
-    /// message.
-    Lose(usize, usize, u64),
-    /// The network drops the next message between these two nodes, whichever way it goes.
-    LoseEither(usize, usize),
+    /// The network drops, delays or duplicates one upcoming message.
+    Intercept(Interception),
     /// This node is cut off from all others.
     Isolate(usize),
     /// Messages from the first node to the second are dropped.
@@ -54,6 +53,43 @@ pub enum Action {
     Say(String),
     /// Ends the run.
     End,
+}
+
+/// A `lose`, `delay` or `duplicate` step. It is displayed in story syntax.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Interception {
+    pub src: usize,
+    pub dest: usize,
+    pub pick: Pick,
+    pub fault: MessageFault,
+}
+
+/// Which message an [`Interception`] takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Pick {
+    /// The nth from `src` to `dest`, where 1 is the next.
+    Nth(u64),
+    /// The next between the two nodes, whichever way it goes.
+    Either,
+}
+
+impl fmt::Display for Interception {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Interception { src, dest, .. } = self;
+        let message = match self.pick {
+            Pick::Nth(1) => format!("n{src} n{dest}"),
+            Pick::Nth(nth) => format!("n{src} n{dest} {nth}"),
+            Pick::Either => format!("n{src} n{dest} either"),
+        };
+
+        match self.fault {
+            MessageFault::Lose => write!(f, "lose {message}"),
+            MessageFault::Delay(by) => write!(f, "delay {message} by {}", by.as_millis()),
+            MessageFault::Duplicate(after) => {
+                write!(f, "duplicate {message} after {}", after.as_millis())
+            }
+        }
+    }
 }
 
 impl Action {

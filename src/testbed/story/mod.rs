@@ -26,7 +26,7 @@ mod state;
 mod subject;
 mod words;
 
-pub use action::{Action, KEY};
+pub use action::{Action, Interception, KEY, Pick};
 pub use parse::BadLine;
 pub use subject::{Subject, WORKLOADS};
 
@@ -62,6 +62,10 @@ impl Story {
 
     pub fn is_log(&self) -> bool {
         self.subject() == Subject::Log
+    }
+
+    pub fn has_end(&self) -> bool {
+        matches!(self.actions.last(), Some((_, Action::End)))
     }
 
     /// The items that clients send, named as `trace RUN ITEM` expects.

@@ -248,7 +248,9 @@ fn strip_comment(line: &str) -> &str {
 mod tests {
     use super::*;
     use crate::story::Action;
+    use crate::story::{Interception, Pick};
     use crate::test_text::Text;
+    use crate::world::network::MessageFault;
 
     fn actions(story: &Story) -> Vec<Action> {
         story.actions.iter().map(|step| step.1.clone()).collect()
@@ -265,7 +267,12 @@ mod tests {
         assert_eq!(story.within, Duration::from_millis(200));
         let expected = [
             Action::Broadcast(1, -11),
-            Action::Lose(0, 2, 1),
+            Action::Intercept(Interception {
+                src: 0,
+                dest: 2,
+                pick: Pick::Nth(1),
+                fault: MessageFault::Lose,
+            }),
             Action::Isolate(2),
             Action::Cut(1, 0),
             Action::Heal,
@@ -399,6 +406,13 @@ mod tests {
                 "0 lose n1 n2 0",
                 "the message number must be an integer from 1 to 10000, not '0'",
             ),
+            ("0 delay n1 n2 600", "'delay' needs 'by' and a time in ms"),
+            ("0 duplicate n1 n2 by 600", "'duplicate' needs 'after'"),
+            (
+                "0 delay n1 n2 either by 60001",
+                "from 1 to 60000, not '60001'",
+            ),
+            ("0 lose n1 n2 by 600", "unexpected 'by'"),
             ("expect peace", "unknown expectation 'peace'"),
             (
                 "expect all\n0 txn n1 r 1",

@@ -2,11 +2,16 @@
 
 use std::iter::Peekable;
 use std::str::SplitWhitespace;
+use std::time::Duration;
 
 use hubcast::workload::Name;
 
-use super::{Action, WORKLOADS};
+use super::{Action, Interception, Pick, WORKLOADS};
 use crate::support::words::join_with_or;
+use crate::world::network::MessageFault;
+
+/// The longest that a story may hold back a message or its copy.
+const MAX_DELAY_MS: u64 = 60_000;
 
 /// The error for a malformed transaction.
 const TXN_SYNTAX: &str = "a transaction is a list of reads ('r KEY') and writes ('w KEY VALUE'), \
@@ -54,7 +59,7 @@ impl<'a> Words<'a> {
             "committed" => Action::Committed(self.node()?),
             "txn" => Action::Txn(self.node()?, self.txn()?),
 
-            "lose" => self.lose()?,
+            event @ ("lose" | "delay" | "duplicate") => self.interception(event)?,
             "cut" => self.cut()?,
             "heal" => self.heal()?,
             "kill" => Action::Kill(self.node()?),
@@ -65,23 +70,45 @@ impl<'a> Words<'a> {
             other => {
                 return Err(format!(
                     "unknown event '{other}'; expected broadcast, send, add, read, commit, \
-                     committed, txn, lose, cut, heal, kill, start, say or end"
+                     committed, txn, lose, delay, duplicate, cut, heal, kill, start, say or end"
                 ));
             }
         })
     }
 
-    /// Reads the rest of `lose n0 n1`, `lose n0 n1 3` or `lose n0 n1 either`.
-    fn lose(&mut self) -> Result<Action, String> {
+    /// Reads the rest of an `event` such as `lose n0 n1`, `delay n0 n1 3 by 600` or
+    /// `duplicate n0 n1 either after 600`.
+    fn interception(&mut self, event: &str) -> Result<Action, String> {
         let src = self.node()?;
         let dest = self.other_node(src)?;
 
-        let word = self.rest.next().unwrap_or("1");
-        if word == "either" {
-            return Ok(Action::LoseEither(src, dest));
+        let pick = match self.rest.next_if(|word| !["by", "after"].contains(word)) {
+            None => Pick::Nth(1),
+            Some("either") => Pick::Either,
+            Some(word) => Pick::Nth(parse_number("the message number", word, 1, 10_000)?),
+        };
+        let fault = match event {
+            "delay" => MessageFault::Delay(self.delay(event, "by")?),
+            "duplicate" => MessageFault::Duplicate(self.delay(event, "after")?),
+            _ => MessageFault::Lose,
+        };
+        Ok(Action::Intercept(Interception {
+            src,
+            dest,
+            pick,
+            fault,
+        }))
+    }
+
+    /// Reads the `keyword` and the time that end an `event`, such as `by 600`.
+    fn delay(&mut self, event: &str, keyword: &str) -> Result<Duration, String> {
+        if self.word() != keyword {
+            return Err(format!(
+                "'{event}' needs '{keyword}' and a time in ms, such as: {event} n1 n0 {keyword} 600"
+            ));
         }
-        let nth = parse_number("the message number", word, 1, 10_000)?;
-        Ok(Action::Lose(src, dest, nth))
+        let millis = self.number("the delay in ms", 1, MAX_DELAY_MS)?;
+        Ok(Duration::from_millis(millis))
     }
 
     /// Reads the rest of `cut n0`, `cut n0 n1` or `cut n0 n1 both`.

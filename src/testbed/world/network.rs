@@ -37,6 +37,62 @@ impl DropReason {
     }
 }
 
+/// What a [story](crate::story) does to a single message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MessageFault {
+    Lose,
+    /// It arrives this much later.
+    Delay(Duration),
+    /// It arrives on time, and a copy arrives this much later.
+    Duplicate(Duration),
+}
+
+/// When a message reaches the end of its link, compared with the network's usual delay.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timing {
+    #[default]
+    OnTime,
+    /// A story has delayed it.
+    Late(Duration),
+    /// It is the copy that a story has made.
+    Copy(Duration),
+}
+
+impl Timing {
+    /// The timing of each arrival of a message with this `fault`.
+    pub fn list(fault: Option<MessageFault>) -> impl Iterator<Item = Timing> {
+        let timings = match fault {
+            None => [Some(Timing::OnTime), None],
+            Some(MessageFault::Lose) => [None, None],
+            Some(MessageFault::Delay(by)) => [Some(Timing::Late(by)), None],
+            Some(MessageFault::Duplicate(after)) => {
+                [Some(Timing::OnTime), Some(Timing::Copy(after))]
+            }
+        };
+        timings.into_iter().flatten()
+    }
+
+    pub fn extra_delay(self) -> Duration {
+        match self {
+            Timing::OnTime => Duration::ZERO,
+            Timing::Late(delay) | Timing::Copy(delay) => delay,
+        }
+    }
+
+    pub fn is_copy(self) -> bool {
+        matches!(self, Timing::Copy(_))
+    }
+
+    /// Adds to the description of a `message` that it is late or a copy, if it is.
+    pub fn describe(self, message: &str) -> String {
+        match self {
+            Timing::OnTime => message.into(),
+            Timing::Late(by) => format!("{message}, {} ms late", by.as_millis()),
+            Timing::Copy(_) => format!("a copy of {message}"),
+        }
+    }
+}
+
 /// How latencies are distributed around the mean.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Distribution {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use super::story::Sent;
-use super::{parse_lose_step, parse_story, story};
+use super::{parse_message_step, parse_story, story};
 use crate::commands::stories::story_options;
 use crate::commands::{bin_option, job};
 use crate::nodes::program::Program;
@@ -27,6 +27,7 @@ use crate::run::run_live;
 use crate::story::MAX_NODES;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::terminal::strip_controls;
+use crate::world::network::MessageFault;
 
 /// The time limit for a session, which has no natural end.
 const MAX_TIME: Duration = Duration::from_secs(24 * 3600);
@@ -83,9 +84,8 @@ impl Live {
     /// Executes a step now, such as `cut n3`, or `lose 17` to drop a message. Returns the extended
     /// story.
     pub fn step(&self, step: &str, text: &str) -> Result<String, String> {
-        if let Some(id) = parse_lose_step(step) {
-            let text =
-                story::add_loss(text, &self.read_sent(), id).ok_or(story::NO_SUCH_MESSAGE)?;
+        if let Some((id, fault @ MessageFault::Lose)) = parse_message_step(step) {
+            let text = story::add_interception(text, &self.read_sent(), id, fault)?;
             self.submit(InteractiveStep::Lose(id))?;
             return Ok(text);
         }

@@ -15,8 +15,9 @@
 //! | `GET /lines/700/1200000/2` | with processes: run 2's recording from byte 700, and the logs after 1.2 s |
 //!
 //! A `/step` body starts with a line giving the time (in microseconds, or `now`) and the step, such
-//! as `cut n3`. `lose 17` drops the message with that `id` in the recording. The story follows. The
-//! response contains the new story, both as text and parsed, plus the recording if the nodes are
+//! as `cut n3`. `lose 17` drops the message with that `id` in the recording. With a time other
+//! than `now`, `delay 17 by 2000` and `duplicate 17 after 2000` work likewise. The story follows.
+//! The response contains the new story, both as text and parsed, plus the recording if the nodes are
 //! built in.
 
 mod examples;
@@ -48,6 +49,7 @@ use crate::report::page::string;
 use crate::story::{BadLine, Story};
 use crate::support::args::{Arg, Spec};
 use crate::support::failure::Failure;
+use crate::world::network::MessageFault;
 use live::Live;
 pub use page::saved_page;
 pub use source::Source;
@@ -281,7 +283,7 @@ impl Site {
             .map_err(|_| "a time must be a number of microseconds")?;
         let time = Duration::from_micros(time);
         let story = story::truncate(story, time);
-        let Some(id) = parse_lose_step(step) else {
+        let Some((id, fault)) = parse_message_step(step) else {
             return self.restart(&story::add_step(&story, time, step));
         };
         let sent = match &self.live {
@@ -292,8 +294,7 @@ impl Site {
                 story::read_sent(&files.parse())
             }
         };
-        let story = story::add_loss(&story, &sent, id);
-        self.restart(&story.ok_or(story::NO_SUCH_MESSAGE)?)
+        self.restart(&story::add_interception(&story, &sent, id, fault)?)
     }
 
     /// Runs a story from its beginning.
@@ -311,9 +312,16 @@ impl Site {
     }
 }
 
-/// Parses the message `id` from a step such as `lose 17`. `None` for other steps.
-fn parse_lose_step(step: &str) -> Option<u64> {
-    step.strip_prefix("lose ")?.parse().ok()
+/// Parses a step that names a message by its `id`, such as `lose 17`. `None` for other steps.
+fn parse_message_step(step: &str) -> Option<(u64, MessageFault)> {
+    let millis = |word: &str| word.parse().ok().map(Duration::from_millis);
+    let (id, fault) = match Vec::from_iter(step.split(' '))[..] {
+        ["lose", id] => (id, MessageFault::Lose),
+        ["delay", id, "by", time] => (id, MessageFault::Delay(millis(time)?)),
+        ["duplicate", id, "after", time] => (id, MessageFault::Duplicate(millis(time)?)),
+        _ => return None,
+    };
+    Some((id.parse().ok()?, fault))
 }
 
 fn parse_story(text: &str) -> Result<Story, String> {

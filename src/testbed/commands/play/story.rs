@@ -5,16 +5,18 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use crate::recording::reader::Recorded;
+use crate::story::{Interception, Pick};
+use crate::world::network::MessageFault;
 
 /// Messages on a link that are closer together than this form a group. Their exact timing can vary
 /// from run to run.
 const GROUP_GAP: Duration = Duration::from_millis(40);
 
-/// How far ahead of a message its `lose` step may be placed.
+/// How far ahead of a message the step that takes it may be placed.
 const MAX_LEAD: Duration = Duration::from_millis(300);
 
 /// The error for a message that [`read_sent`] lacks.
-pub const NO_SUCH_MESSAGE: &str = "there is no such message, or it was sent before the story began";
+const NO_SUCH_MESSAGE: &str = "there is no such message, or it was sent before the story began";
 
 /// A message between two nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -25,6 +27,8 @@ pub struct Sent {
     pub at: Duration,
     pub src: usize,
     pub dest: usize,
+    /// Whether a step has dropped, delayed or duplicated it.
+    pub is_taken: bool,
 }
 
 /// A step's time in milliseconds; `None` for any other line.
@@ -57,7 +61,7 @@ struct Group {
     /// When the group's first message was sent.
     start: Duration,
     /// The message's position in the group, counting from 1.
-    position: usize,
+    position: u64,
     /// When the last message before the group was sent on the link, if any was.
     previous_message: Option<Duration>,
 }
@@ -109,21 +113,32 @@ impl Group {
     }
 }
 
-/// Adds a step that drops message `id`. Returns `None` if `sent` does not contain it.
+/// Adds a step that applies `fault` to message `id`. Fails if `sent` does not contain it, or if
+/// another step has taken it, since one of the two would then move on to the next message.
 ///
 /// A story cannot name a message by its ID. Instead, `700 lose n1 n0 2` drops the second message
 /// that n1 sends to n0 from 700 ms on. The step goes into the pause before the message's [`Group`],
 /// so that it hits the same message in another run.
-pub fn add_loss(story: &str, sent: &[Sent], id: u64) -> Option<String> {
-    let message = sent.iter().find(|message| message.id == id)?;
+pub fn add_interception(
+    story: &str,
+    sent: &[Sent],
+    id: u64,
+    fault: MessageFault,
+) -> Result<String, &'static str> {
+    let message = sent.iter().find(|it| it.id == id).ok_or(NO_SUCH_MESSAGE)?;
+    if message.is_taken {
+        return Err("the story already drops, delays or duplicates this message");
+    }
+
     let group = Group::of(message, sent);
     let at = group.safe_time_before(story).as_millis() as u64;
-
-    let mut line = format!("{at} lose n{} n{}", message.src, message.dest);
-    if group.position > 1 {
-        line += &format!(" {}", group.position);
-    }
-    Some(insert(story, &line, |time| time >= at))
+    let step = Interception {
+        src: message.src,
+        dest: message.dest,
+        pick: Pick::Nth(group.position),
+        fault,
+    };
+    Ok(insert(story, &format!("{at} {step}"), |time| time >= at))
 }
 
 /// Inserts a line before the first step whose time satisfies `is_later`, or at the end.
@@ -142,8 +157,13 @@ pub fn read_sent(run: &Recorded<'_>) -> Vec<Sent> {
         .iter()
         .filter_map(|message| {
             let (src, dest) = message.link()?;
-            let (id, at) = (message.id, message.sent.time - Instant::ZERO);
-            Some(Sent { id, at, src, dest })
+            Some(Sent {
+                id: message.id,
+                at: message.sent.time - Instant::ZERO,
+                src,
+                dest,
+                is_taken: message.fault().is_some(),
+            })
         })
         .collect()
 }
@@ -170,15 +190,17 @@ mod tests {
             at: Duration::from_millis(at),
             src: 1,
             dest: 0,
+            is_taken: false,
         };
         let messages = [sent(1, 0), sent(4, 1000), sent(5, 1001), sent(8, 1100)];
-        let loss = |id| add_loss(STORY, &messages, id).unwrap();
+        let add_loss = |sent: &[Sent], id| add_interception(STORY, sent, id, MessageFault::Lose);
+        let loss = |id| add_loss(&messages, id).unwrap();
         loss(1).assert_contains("\n0 lose n1 n0\n");
         loss(4).assert_contains("11\n700 lose n1 n0\n700 kill");
         loss(5).assert_contains("\n700 lose n1 n0 2\n");
         loss(8).assert_contains("\n1050 lose n1 n0\n");
-        assert_eq!(add_loss(STORY, &messages, 9), None);
-        let slow = add_loss(STORY, &[sent(1, 650)], 1).unwrap();
+        assert_eq!(add_loss(&messages, 9), Err(NO_SUCH_MESSAGE));
+        let slow = add_loss(&[sent(1, 650)], 1).unwrap();
         slow.assert_contains("3\n0 lose n1 n0\n0 broadcast");
     }
 }

@@ -7,6 +7,7 @@ use hubcast::time::Instant;
 
 use super::LaneMark;
 use crate::support::terminal::{self, Style, paint, wrap};
+use crate::world::network::Timing;
 
 /// The width of a lane, in columns.
 pub const LANE: usize = 5;
@@ -29,6 +30,8 @@ pub struct Sentence {
     pub marks: Vec<(usize, LaneMark)>,
     /// The index of the message that the sentence describes.
     pub message: Option<usize>,
+    /// In a transcript, which of that message's arrivals it describes.
+    pub timing: Timing,
     /// Whether this row marks a fault in a message timeline.
     pub is_fault: bool,
     pub words: String,
@@ -41,6 +44,7 @@ impl Sentence {
             at,
             marks: nodes.iter().map(|node| (*node, mark)).collect(),
             message: None,
+            timing: Timing::OnTime,
             is_fault: false,
             words,
         }

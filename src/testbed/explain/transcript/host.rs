@@ -7,13 +7,12 @@ use hubcast::json::Json;
 use hubcast::message::Message;
 use hubcast::time::Instant;
 
-use super::packet::Packet;
 use super::{Cause, LaneMark, Style, Tracer};
 use crate::nodes::Host;
-use crate::nodes::cluster::{self, Next};
+use crate::nodes::cluster::Next;
 use crate::story::Action;
 use crate::support::failure::Failure;
-use crate::world::network::DropReason;
+use crate::world::network::{DropReason, MessageFault, Timing};
 
 impl Host for Tracer<'_> {
     fn now(&self) -> Instant {
@@ -21,7 +20,8 @@ impl Host for Tracer<'_> {
     }
 
     fn send(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
-        self.arrivals.push_back((node, line.to_owned()));
+        let packet = self.next_packet.take();
+        self.arrivals.push_back((node, line.to_owned(), packet));
         Ok(())
     }
 
@@ -42,22 +42,27 @@ impl Host for Tracer<'_> {
                 }
                 Some(Next::Event(never)) => match never {},
                 None => match self.arrivals.pop_front() {
-                    Some((node, line)) => self.receive_line(node, &line)?,
+                    Some((_, line, Some(packet))) => self.receive(packet, &line)?,
+                    Some((node, line, None)) => self.receive_line(node, &line)?,
                     None => return Ok(None),
                 },
             }
         }
     }
 
-    fn handle_sending(&mut self, id: u64, src: usize, line: &[u8], is_lost: bool) {
+    fn handle_sending(&mut self, id: u64, src: usize, line: &[u8], fault: Option<MessageFault>) {
         self.last_event = self.now();
-        self.describe_sending(id, src, line, is_lost);
+        self.describe_sending(id, src, line, fault);
     }
 
-    fn handle_drop(&mut self, id: u64, why: DropReason) {
+    fn handle_delivery(&mut self, id: u64, timing: Timing) {
+        self.next_packet = self.packets.remove(&(id, timing));
+    }
+
+    fn handle_drop(&mut self, id: u64, timing: Timing, why: DropReason) {
         self.last_event = self.now();
         // A message dropped at send time has already been removed.
-        let Some(packet) = self.packets.remove(&id) else {
+        let Some(packet) = self.packets.remove(&(id, timing)) else {
             return;
         };
         if why == DropReason::Partition {
@@ -74,9 +79,9 @@ impl Host for Tracer<'_> {
         self.describe_drop(&packet, reason);
     }
 
-    fn handle_delay(&mut self, id: u64) {
+    fn handle_queueing(&mut self, id: u64, timing: Timing) {
         self.last_event = self.now();
-        self.describe_delay(id);
+        self.describe_queueing(id, timing);
     }
 
     fn handle_step(&mut self, step: &Action) {
@@ -119,22 +124,13 @@ impl Tracer<'_> {
         self.last_event = self.now();
     }
 
-    /// Delivers a line to `node`, and describes the effects. The line comes from another node, from
-    /// one of the story's clients, or from the testbed itself. An invalid line is ignored.
+    /// Delivers a line to `node`, and describes the effects. The line comes from one of the
+    /// story's clients, or from the testbed itself. An invalid line is ignored.
     fn receive_line(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
         let json = Json::parse(line).unwrap_or(Json::Null);
         let Ok(message) = Message::read(&json) else {
             return Ok(());
         };
-
-        // A message from another node was parsed when it was sent, and stored as a packet. Each
-        // link delivers in order, so this line belongs to the link's oldest packet.
-        if let Some(src) = cluster::index(message.src) {
-            return match self.take_oldest_packet(src, node) {
-                Some(packet) => self.receive(packet, line),
-                None => Ok(()),
-            };
-        }
 
         // A client's request has a value: a `broadcast` in `message`, and a `send` in `msg`. The
         // value is remembered, because the node's reply will not repeat it.
@@ -155,13 +151,6 @@ impl Tracer<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Removes and returns the next message due from `src` to `dest`. Each link delivers in order.
-    fn take_oldest_packet(&mut self, src: usize, dest: usize) -> Option<Packet> {
-        let mut packets = self.packets.iter();
-        let (&id, _) = packets.find(|(_, packet)| (packet.src, packet.dest) == (src, dest))?;
-        self.packets.remove(&id)
     }
 
     /// Delivers a client's request to store `value`. The story's step has already described it, so

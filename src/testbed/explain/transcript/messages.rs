@@ -5,9 +5,10 @@ use hubcast::link::Link;
 use hubcast::workload::json_set::{JsonBroadcast, Value};
 
 use super::packet::{Packet, read_packet};
-use super::{Cause, Fate, Kind, LaneMark, Style, Tracer, Transfer, TransferEnd, cluster};
+use super::{Cause, Fate, Kind, LaneMark, Style, Tracer, Transfer, TransferEnd, cluster, text};
 use crate::nodes::Host;
 use crate::support::failure::Failure;
+use crate::world::network::{MessageFault, Timing};
 
 impl Tracer<'_> {
     /// Delivers a message between nodes.
@@ -42,14 +43,14 @@ impl Tracer<'_> {
     }
 
     /// Describes a message that is queued until its node is back up.
-    pub(super) fn describe_delay(&mut self, id: u64) {
-        if let Some(mut packet) = self.packets.remove(&id) {
+    pub(super) fn describe_queueing(&mut self, id: u64, timing: Timing) {
+        if let Some(mut packet) = self.packets.remove(&(id, timing)) {
             packet.is_queued = true;
-            self.transcript.messages[packet.index].queued = Some(self.last_event);
+            self.transfer(&packet).queued = Some(self.last_event);
             let (dest, message) = (packet.dest, &packet.description);
             let words = format!("n{dest} is down, so this is queued: {message}");
             self.describe_arrival(&packet, packet.style, LaneMark::Queued, &words);
-            self.packets.insert(id, packet);
+            self.packets.insert((id, timing), packet);
         }
     }
 
@@ -57,7 +58,7 @@ impl Tracer<'_> {
     fn describe_arrival(&mut self, packet: &Packet, style: Style, mark: LaneMark, words: &str) {
         if packet.is_narrated() {
             let marks = [(packet.src, LaneMark::Sender), (packet.dest, mark)];
-            self.line_for_message(Some(packet.index), style, &marks, words);
+            self.line_for_message(Some(packet), style, &marks, words);
         }
     }
 
@@ -135,22 +136,30 @@ impl Tracer<'_> {
     /// n0 sends n2 delta [11] at offset 0, ack 0, probe (samples the round trip)
     /// ```
     ///
-    /// Also adds the message to the transcript's list of [`Transfer`]s. `is_lost` means that the
-    /// network drops the message right away. Otherwise, it is kept in `packets` under its `id`
-    /// until it arrives.
-    pub(super) fn describe_sending(&mut self, id: u64, src: usize, line: &[u8], is_lost: bool) {
+    /// Also adds the message to the transcript's list of [`Transfer`]s. Unless `fault` drops it, it
+    /// is kept in `packets` under its `id` until it arrives, and so is any copy.
+    pub(super) fn describe_sending(
+        &mut self,
+        id: u64,
+        src: usize,
+        line: &[u8],
+        fault: Option<MessageFault>,
+    ) {
         let Ok(mut packet) = read_packet(src, line, self.story.subject()) else {
             let words = format!("n{src} sends an invalid message");
             return self.line(Style::Dropped, &[(src, LaneMark::Dropped)], &words);
         };
 
-        packet.index = self.transcript.messages.len();
+        let last = self.transcript.messages.keys().next_back();
+        packet.index = last.map_or(0, |(index, _)| index + 1);
         let has_numbered_items = packet.end.is_some();
         let has_only_old_items = has_numbered_items && !self.has_new_items(&packet);
         if packet.kind == Kind::Delta && has_only_old_items {
             packet.kind = Kind::Retransmission;
         }
-        self.begin_transfer(&packet);
+        if !packet.items.is_empty() {
+            self.transcript.flushes.insert((src, self.last_event));
+        }
 
         // `find_reason` compares this message with the earlier ones on its link, so it must run
         // before `remember_sending` adds this message to them.
@@ -160,20 +169,26 @@ impl Tracer<'_> {
         }
         self.remember_sending(&packet);
 
-        let mut style = packet.style;
-        if is_lost {
-            words += "; the network drops it";
-            style = Style::Dropped;
-        }
+        words += text::announce(fault, "; the network drops it");
+        let is_lost = fault == Some(MessageFault::Lose);
+        let style = if is_lost {
+            Style::Dropped
+        } else {
+            packet.style
+        };
         // In a run of the replicated log, a link's bare acks and digests get no sentence.
         if packet.is_narrated() {
-            self.line_for_message(Some(packet.index), style, &[(src, LaneMark::Sent)], &words);
+            self.line_for_message(Some(&packet), style, &[(src, LaneMark::Sent)], &words);
         }
 
         if is_lost {
+            self.begin_transfer(&packet);
             self.end_transfer(&packet, Fate::Dropped);
-        } else {
-            self.packets.insert(id, packet);
+        }
+        for timing in Timing::list(fault) {
+            let packet = packet.with_timing(timing);
+            self.begin_transfer(&packet);
+            self.packets.insert((id, timing), packet);
         }
     }
 
@@ -195,25 +210,29 @@ impl Tracer<'_> {
 
     /// Records that a message was sent.
     fn begin_transfer(&mut self, packet: &Packet) {
-        let Packet { src, dest, .. } = *packet;
-        if !packet.items.is_empty() {
-            self.transcript.flushes.insert((src, self.last_event));
-        }
-        self.transcript.messages.push(Transfer {
-            src,
-            dest,
+        let transfer = Transfer {
+            src: packet.src,
+            dest: packet.dest,
             kind: packet.kind,
             values: packet.items.clone(),
             sent: self.last_event,
             queued: None,
             end: None,
-        });
+        };
+        let key = (packet.index, packet.timing);
+        self.transcript.messages.insert(key, transfer);
+    }
+
+    fn transfer(&mut self, packet: &Packet) -> &mut Transfer {
+        let key = (packet.index, packet.timing);
+        let transfer = self.transcript.messages.get_mut(&key);
+        transfer.expect("a transfer begins when its packet is sent")
     }
 
     /// Records what has become of a message.
     fn end_transfer(&mut self, packet: &Packet, fate: Fate) {
         let at = self.last_event;
-        self.transcript.messages[packet.index].end = Some(TransferEnd { at, fate });
+        self.transfer(packet).end = Some(TransferEnd { at, fate });
     }
 
     /// Whether a message carries an item that has not been sent on its link before.

@@ -55,7 +55,7 @@ use crate::support::failure::Failure;
 use crate::support::terminal::{self, Style};
 use crate::support::words::{join, plural};
 use crate::workloads::Operation;
-use crate::world::network::NetworkConfig;
+use crate::world::network::{NetworkConfig, Timing};
 use batches::Announcement;
 use packet::Packet;
 
@@ -98,12 +98,20 @@ pub struct Transcript {
     /// The printed text.
     pub text: String,
     pub sentences: Vec<Sentence>,
-    /// The messages between nodes, in send order.
-    pub messages: Vec<Transfer>,
+    /// The messages between nodes, by their index in send order, which a story's copy shares.
+    pub messages: BTreeMap<(usize, Timing), Transfer>,
     /// The steps that began or ended a fault, each with the time of its sentence.
     pub faults: Vec<(Instant, Action)>,
     /// When each node released its held values, by sending them or flushing a batch no one needed.
     pub flushes: BTreeSet<(usize, Instant)>,
+}
+
+impl Transcript {
+    /// Says how many messages the nodes have sent.
+    fn count_messages(&self) -> String {
+        let sent = self.messages.keys().filter(|(_, timing)| !timing.is_copy());
+        plural(sent.count(), "message")
+    }
 }
 
 /// A message from one node to another.
@@ -154,8 +162,10 @@ pub enum Kind {
 struct Tracer<'a> {
     story: &'a Story,
     simulation: Simulation,
-    /// The lines awaiting delivery, each with its destination node.
-    arrivals: VecDeque<(usize, Vec<u8>)>,
+    /// The lines awaiting delivery, each with its destination, and its packet if a node sent it.
+    arrivals: VecDeque<(usize, Vec<u8>, Option<Packet>)>,
+    /// The packet whose line the engine is about to hand over.
+    next_packet: Option<Packet>,
     /// The directed links that are currently cut.
     cut: BTreeSet<(usize, usize)>,
     cause: Cause,
@@ -168,7 +178,7 @@ struct Tracer<'a> {
     /// One past the last offset that a node has sent to a neighbour.
     stream_ends: BTreeMap<(usize, usize), u64>,
     /// Undelivered messages, by their `id` in the recording.
-    packets: BTreeMap<u64, Packet>,
+    packets: BTreeMap<(u64, Timing), Packet>,
     /// The nodes that are down and have a full queue.
     full_queues: BTreeSet<usize>,
     /// The nodes that have had their first `init`.
@@ -190,6 +200,7 @@ impl<'a> Tracer<'a> {
             simulation,
             story,
             arrivals: VecDeque::new(),
+            next_packet: None,
             cut: BTreeSet::new(),
             cause: Cause::Story,
             watching: BTreeSet::new(),
@@ -241,7 +252,7 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<(Transcript, RunResult), F
     let mut tracer = Tracer::new(story, simulation);
     tracer.describe_start();
     let result = run(&options, &warm_up_steps, &mut tracer, recording)?;
-    tracer.describe_end(&options);
+    tracer.describe_end();
     Ok((tracer.transcript, result))
 }
 
@@ -268,8 +279,8 @@ fn narrated_options(story: &Story) -> Options {
         .map(|(at, action)| (*at - Instant::ZERO, action.clone()));
     let mut options = options(story, steps.collect());
 
-    let has_end = matches!(story.actions.last(), Some((_, Action::End)));
-    if !has_end {
+    if !story.has_end() {
+        options.load.quiet = MAX_REST;
         options.load.time_limit += MAX_REST;
     }
     options
@@ -353,9 +364,9 @@ impl Tracer<'_> {
     }
 
     /// Adds the closing summary: why the run ended and which values each node has.
-    fn describe_end(&mut self, options: &Options) {
+    fn describe_end(&mut self) {
         let is_idle = self.is_idle() && self.packets.values().all(|packet| packet.is_queued);
-        let reason = if matches!(options.load.steps.last(), Some((_, Action::End))) {
+        let reason = if self.story.has_end() {
             "the story ends"
         } else if is_idle {
             "the nodes are idle"
@@ -363,7 +374,7 @@ impl Tracer<'_> {
             "the nodes are still active"
         };
 
-        let messages = plural(self.transcript.messages.len(), "message");
+        let messages = self.transcript.count_messages();
         let result = if self.story.is_log() {
             self.logs()
         } else {
@@ -393,10 +404,10 @@ impl Tracer<'_> {
         self.line_for_message(None, style, marks, words);
     }
 
-    /// Adds a sentence, optionally linked to a message by its index in [`Transcript::messages`].
+    /// Adds a sentence, optionally linked to a message.
     fn line_for_message(
         &mut self,
-        message: Option<usize>,
+        packet: Option<&Packet>,
         style: Style,
         marks: &[(usize, LaneMark)],
         words: &str,
@@ -404,7 +415,8 @@ impl Tracer<'_> {
         let sentence = Sentence {
             at: self.last_event,
             marks: marks.to_vec(),
-            message,
+            message: packet.map(|it| it.index),
+            timing: packet.map_or(Timing::OnTime, |it| it.timing),
             is_fault: false,
             words: words.into(),
         };

@@ -11,12 +11,14 @@ use super::text::describe_delta;
 use super::{Kind, Style, cluster, log};
 use crate::recording::event::read_pair;
 use crate::story::Subject;
+use crate::world::network::Timing;
 
 /// A message in flight between two nodes, with its description.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Packet {
     /// The message's index in [`Transcript::messages`](super::Transcript::messages).
     pub index: usize,
+    pub timing: Timing,
     pub src: usize,
     pub dest: usize,
     /// Whether it is queued for a node that is down.
@@ -45,6 +47,20 @@ impl Packet {
     /// Whether the transcript mentions this message. A log story leaves out bare acks and digests.
     pub fn is_narrated(&self) -> bool {
         !self.description.is_empty()
+    }
+
+    /// This packet as it arrives with `timing`. One that is late or a copy is always narrated.
+    pub fn with_timing(&self, timing: Timing) -> Packet {
+        let contents = match self.kind {
+            _ if self.is_narrated() || timing == Timing::OnTime => &self.description,
+            Kind::Digest => "a digest",
+            _ => "an ack",
+        };
+        Packet {
+            timing,
+            description: timing.describe(contents),
+            ..self.clone()
+        }
     }
 }
 

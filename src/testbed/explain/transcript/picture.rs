@@ -14,6 +14,7 @@ use crate::story::{Action, Story};
 use crate::support::html::escape_html;
 use crate::support::terminal::wrap;
 use crate::support::words::join;
+use crate::world::network::Timing;
 use hubcast::time::Instant;
 
 /// The widest image that a README displays without scaling. All sizes here are in pixels.
@@ -171,7 +172,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     picture.draw_faults(story, &transcript.faults, bottom);
     picture.draw_lanes(story.nodes, top + GAP_ABOVE_LANES, bottom);
     picture.draw_batch_waits(transcript);
-    let delivered = picture.draw_messages(&transcript.messages);
+    let delivered = picture.draw_messages(transcript);
     picture.draw_marks(&transcript.sentences);
     for ((node, y), values) in delivered {
         picture.draw_values(node, y, &values);
@@ -188,10 +189,11 @@ fn read_title(story: &Story) -> Vec<String> {
     wrap(&comments.join(" "), (WIDTH - 2 * MARGIN) / TITLE_CHAR_WIDTH)
 }
 
-/// The lines of text at each time, in microseconds. A message gets rows for its arrow, but no text.
+/// The lines of text at each time, in microseconds. A message gets rows for its arrow, but no text
+/// unless it is late or a copy.
 fn collect_rows(transcript: &Transcript, columns: usize) -> BTreeMap<u64, Vec<String>> {
     let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
-    for message in &transcript.messages {
+    for message in transcript.messages.values() {
         let end = message.end.map(|end| end.at);
         for at in [Some(message.sent), message.queued, end]
             .into_iter()
@@ -201,8 +203,8 @@ fn collect_rows(transcript: &Transcript, columns: usize) -> BTreeMap<u64, Vec<St
         }
     }
 
-    let sentences = &transcript.sentences;
-    for sentence in sentences.iter().filter(|each| each.message.is_none()) {
+    let is_shown = |each: &&Sentence| each.message.is_none() || each.timing != Timing::OnTime;
+    for sentence in transcript.sentences.iter().filter(is_shown) {
         let lines = wrap(&sentence.words, columns);
         let row = rows.entry(sentence.at.as_micros()).or_default();
         row.extend(lines);
@@ -422,8 +424,8 @@ impl Picture {
 
     /// Draws the messages in the order in which they ended. Returns the delivered values by node
     /// and y position.
-    fn draw_messages(&mut self, messages: &[Transfer]) -> BTreeMap<(usize, u64), Vec<i64>> {
-        let mut messages: Vec<&Transfer> = messages.iter().collect();
+    fn draw_messages(&mut self, transcript: &Transcript) -> BTreeMap<(usize, u64), Vec<i64>> {
+        let mut messages: Vec<&Transfer> = transcript.messages.values().collect();
         messages.sort_by_key(|message| message.end.map(|end| end.at));
 
         let mut delivered: BTreeMap<(usize, u64), Vec<i64>> = BTreeMap::new();
@@ -531,14 +533,14 @@ impl Picture {
 
     /// Draws a sample and a name for each kind of message that occurs, and for a dropped and a
     /// queued one.
-    fn draw_message_legend(&mut self, messages: &[Transfer], y: u64) {
+    fn draw_message_legend(&mut self, messages: &BTreeMap<(usize, Timing), Transfer>, y: u64) {
         const SAMPLE_WIDTH: usize = 30;
         const CROSS_WIDTH: usize = 14;
         const GAP: usize = 8;
 
         let mut x = MARGIN;
         for kind in KINDS {
-            if messages.iter().any(|message| message.kind == kind) {
+            if messages.values().any(|message| message.kind == kind) {
                 let pen = Pen::of(kind);
                 self.line((x, y), (x + SAMPLE_WIDTH, y), &pen.stroke());
                 x += SAMPLE_WIDTH + GAP;
@@ -547,13 +549,13 @@ impl Picture {
             }
         }
 
-        let mut ends = messages.iter().filter_map(|message| message.end);
+        let mut ends = messages.values().filter_map(|message| message.end);
         if ends.any(|end| end.fate == Fate::Dropped) {
             self.cross(x + GAP, y);
             self.text(x + GAP + CROSS_WIDTH, y + BASELINE, "", "dropped");
             x += CROSS_WIDTH + "dropped".len() * CHAR_WIDTH + 2 * GAP;
         }
-        if messages.iter().any(|message| message.queued.is_some()) {
+        if messages.values().any(|message| message.queued.is_some()) {
             self.ring(x + GAP, y, Pen::of(Kind::Delta).colour);
             self.text(x + GAP + CROSS_WIDTH, y + BASELINE, "", "queued");
         }

@@ -41,8 +41,8 @@ impl Tracer<'_> {
 }
 
 /// Describes a step that begins or ends a fault. Returns the node in whose lane the step is marked,
-/// and the sentence. Returns `None` for other steps. That includes a `lose` step, which drops a
-/// later message and is mentioned in that message's sentence.
+/// and the sentence. Returns `None` for other steps. That includes a step such as `lose`, which
+/// takes a later message and is mentioned in that message's sentence.
 ///
 /// `cut` holds the (source, destination) pairs that are cut before the step. `has_journal` says
 /// whether the nodes keep their values on disk.

@@ -7,6 +7,7 @@ use crate::explain::causes::diagram::{self, Sentence};
 use crate::nodes::cluster;
 use crate::story::Story;
 use crate::support::terminal::Style;
+use crate::world::network::MessageFault;
 
 /// How many lanes fit next to the text in 80 columns. Larger stories get only the text.
 const MAX_LANES: usize = 9;
@@ -59,6 +60,16 @@ pub(super) fn describe_delta(offset: u64, values: &[i64], ack: u64) -> String {
         _ => format!("[{}]", spaced(values)),
     };
     format!("{values} at offset {offset}, ack {ack}")
+}
+
+/// The end of the sentence about sending a message with this `fault`. `loss` is that for a drop.
+pub(super) fn announce(fault: Option<MessageFault>, loss: &str) -> &str {
+    match fault {
+        None => "",
+        Some(MessageFault::Lose) => loss,
+        Some(MessageFault::Delay(_)) => "; it is delayed",
+        Some(MessageFault::Duplicate(_)) => "; it is duplicated",
+    }
 }
 
 /// Says which values the nodes have at the end of a story, out of the `accepted` values that they

@@ -12,12 +12,13 @@ use std::rc::Rc;
 use hubcast::json::Json;
 
 use super::body::Body;
-use super::{Message, Outage, Partition, Party, Recorded, Unread};
+use super::{Message, Outage, Partition, Party, Passage, Recorded, Unread};
 use crate::nodes::stalls::Stall;
 use crate::recording::event::{NodeChange, RunEvent, text_of};
 use crate::recording::stream::{Span, Stream};
 use crate::support::words::abridge;
 use crate::workloads::Mark;
+use crate::world::network::{MessageFault, Timing};
 
 /// Creates the bodies of one file's messages. There are only a few message types, so the bodies
 /// share one copy of each type's name.
@@ -52,10 +53,50 @@ fn printable_type<'a>(body: &'a Json<'_>) -> Cow<'a, str> {
     }
 }
 
+impl Message<'_> {
+    /// Notes an event that has this message's `id`.
+    fn apply(&mut self, now: Mark, event: &RunEvent<'_, &Json<'_>>) {
+        match *event {
+            RunEvent::Delay { by, .. } => self.add_passages(MessageFault::Delay(by)),
+            RunEvent::Duplicate { after, .. } => self.add_passages(MessageFault::Duplicate(after)),
+            RunEvent::Receive { wire, is_copy, .. } => {
+                // A duplicated message arrives twice, and the first time counts.
+                if self.arrived.is_none() {
+                    self.arrived = Some(now);
+                    self.wire = wire;
+                }
+                if let Some(passage) = self.scripted.get_mut(usize::from(is_copy)) {
+                    passage.arrived = Some(now);
+                }
+            }
+            RunEvent::Drop { why, is_copy, .. } => {
+                self.dropped = Some((now, why));
+                if let Some(passage) = self.scripted.get_mut(usize::from(is_copy)) {
+                    passage.dropped = self.dropped;
+                }
+            }
+            RunEvent::Stale { .. } => self.is_stale = true,
+            RunEvent::Dequeue { .. } => self.dequeued = Some(now),
+            _ => {}
+        }
+
+        if self.scripted.iter().any(|it| it.arrived.is_some()) {
+            self.dropped = None;
+        }
+    }
+
+    fn add_passages(&mut self, fault: MessageFault) {
+        let begin = |timing| Passage {
+            timing,
+            ..Passage::default()
+        };
+        self.scripted = Timing::list(Some(fault)).map(begin).collect();
+    }
+}
+
 impl<'a> Recorded<'a> {
     /// Indexes `messages.jsonl`. A `send` event adds a message, and later events with the same `id`
-    /// say that the message arrived, was dropped, or was a stale reply from the `seq-kv` service.
-    /// All other events go to `add_incident`.
+    /// say what became of it. All other events go to `add_incident`.
     pub(super) fn read_messages(&mut self, stream: &'a Stream) -> io::Result<()> {
         let mut bodies = Bodies {
             stream,
@@ -77,28 +118,14 @@ impl<'a> Recorded<'a> {
                         self.messages.push(message);
                     }
                 }
-                RunEvent::Receive { id, wire } => {
-                    // A duplicated message arrives twice, and the first time counts.
-                    if let Some(&index) = index_by_id.get(&id)
-                        && self.messages[index].arrived.is_none()
-                    {
-                        self.messages[index].arrived = Some(now);
-                        self.messages[index].wire = wire;
-                    }
-                }
-                RunEvent::Stale { id } => {
+                RunEvent::Delay { id, .. }
+                | RunEvent::Duplicate { id, .. }
+                | RunEvent::Receive { id, .. }
+                | RunEvent::Stale { id }
+                | RunEvent::Dequeue { id }
+                | RunEvent::Drop { id, .. } => {
                     if let Some(&index) = index_by_id.get(&id) {
-                        self.messages[index].is_stale = true;
-                    }
-                }
-                RunEvent::Dequeue { id } => {
-                    if let Some(&index) = index_by_id.get(&id) {
-                        self.messages[index].dequeued = Some(now);
-                    }
-                }
-                RunEvent::Drop { id, why } => {
-                    if let Some(&index) = index_by_id.get(&id) {
-                        self.messages[index].dropped = Some((now, why));
+                        self.messages[index].apply(now, &entry.event);
                     }
                 }
                 event => self.add_incident(now, event),
@@ -140,6 +167,7 @@ impl<'a> Recorded<'a> {
             dequeued: None,
             dropped: None,
             is_stale: false,
+            scripted: Box::default(),
         };
 
         // A message from or to a client arrives instantly, so no `recv` event will follow.

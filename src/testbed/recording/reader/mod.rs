@@ -26,7 +26,7 @@ use crate::nodes::read_log;
 use crate::nodes::stalls::{MARGIN, Stall};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
-use crate::world::network::DropReason;
+use crate::world::network::{DropReason, MessageFault, Timing};
 use crate::world::services;
 pub use body::Body;
 pub use files::Files;
@@ -104,10 +104,21 @@ pub struct Message<'a> {
     pub wire: Option<Duration>,
     /// When the node was given this request from a client, if it had to wait in the testbed.
     pub dequeued: Option<Mark>,
-    /// When and why the network dropped it.
+    /// When and why the network dropped it. One that a story duplicates counts as dropped only if it
+    /// never arrived.
     pub dropped: Option<(Mark, DropReason)>,
     /// Whether it is a stale reply from `seq-kv`.
     pub is_stale: bool,
+    /// Its passages if a story delayed or duplicated it, and otherwise empty.
+    scripted: Box<[Passage]>,
+}
+
+/// One trip of a message over its link. A message that a story duplicates makes two.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Passage {
+    pub timing: Timing,
+    pub arrived: Option<Mark>,
+    pub dropped: Option<(Mark, DropReason)>,
 }
 
 /// A client's operation.
@@ -187,6 +198,32 @@ impl Message<'_> {
     /// The body's type, or a placeholder such as `(no type)`.
     pub fn kind(&self) -> &str {
         self.body.kind()
+    }
+
+    /// The passage of the message itself, and then that of a story's copy.
+    pub fn passages(&self) -> impl Iterator<Item = Passage> {
+        let ordinary = self.scripted.is_empty().then_some(Passage {
+            timing: Timing::OnTime,
+            arrived: self.arrived,
+            dropped: self.dropped,
+        });
+        self.scripted.iter().copied().chain(ordinary)
+    }
+
+    /// When it arrived, and when a story's copy did.
+    pub fn arrivals(&self) -> impl Iterator<Item = Mark> {
+        self.passages().filter_map(|passage| passage.arrived)
+    }
+
+    /// What the network did to it, apart from partitions.
+    pub fn fault(&self) -> Option<MessageFault> {
+        self.passages()
+            .find_map(|it| match (it.timing, it.dropped) {
+                (Timing::Late(by), _) => Some(MessageFault::Delay(by)),
+                (Timing::Copy(after), _) => Some(MessageFault::Duplicate(after)),
+                (_, Some((_, DropReason::Loss))) => Some(MessageFault::Lose),
+                _ => None,
+            })
     }
 
     /// The receiving node and arrival time; `None` if the message never reached a node.

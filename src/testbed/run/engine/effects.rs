@@ -1,10 +1,12 @@
-//! Tracks whether the `lose` and `cut` events of a [story](crate::story) drop any messages.
+//! Picks the messages that a [story](crate::story) drops, delays or duplicates, and tracks whether
+//! those events and its cuts meet any.
 
 use std::time::Duration;
 
-use crate::story::Action;
+use crate::story::{Action, Interception, Pick};
+use crate::world::network::MessageFault;
 
-/// A `lose` or `cut` event that has not dropped a message yet.
+/// An event that has not met a message yet.
 #[derive(Debug)]
 struct Pending {
     /// The event in story syntax.
@@ -16,28 +18,30 @@ struct Pending {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
-    /// Drops one upcoming message. A `countdown` of 1 means the next one.
-    Lose { countdown: u64 },
+    /// Takes one upcoming message. A `countdown` of 1 means the next one.
+    Intercept { countdown: u64, fault: MessageFault },
     /// Drops every message until it is healed.
     Cut,
 }
 
 impl Pending {
-    /// Returns `None` unless the action is a `lose` or a `cut`.
+    /// Returns `None` unless the action is an [`Interception`] or a `cut`.
     fn new(at: Duration, action: &Action, nodes: usize) -> Option<Pending> {
         let cut = |event| (event, action.directions(nodes), Kind::Cut);
         let (event, links, kind) = match *action {
-            Action::Lose(src, dest, countdown) => {
-                let event = match countdown {
-                    1 => format!("lose n{src} n{dest}"),
-                    _ => format!("lose n{src} n{dest} {countdown}"),
+            Action::Intercept(step) => {
+                let Interception {
+                    src, dest, fault, ..
+                } = step;
+                let (links, countdown) = match step.pick {
+                    Pick::Nth(nth) => (vec![(src, dest)], nth),
+                    Pick::Either => (vec![(src, dest), (dest, src)], 1),
                 };
-                (event, vec![(src, dest)], Kind::Lose { countdown })
-            }
-            Action::LoseEither(one, other) => {
-                let event = format!("lose n{one} n{other} either");
-                let both_ways = vec![(one, other), (other, one)];
-                (event, both_ways, Kind::Lose { countdown: 1 })
+                (
+                    step.to_string(),
+                    links,
+                    Kind::Intercept { countdown, fault },
+                )
             }
             Action::Isolate(node) => cut(format!("cut n{node}")),
             Action::Cut(src, dest) => cut(format!("cut n{src} n{dest}")),
@@ -78,24 +82,23 @@ impl Effects {
         }
     }
 
-    /// Counts an outgoing message. Returns whether a `lose` drops it.
-    pub fn loses(&mut self, src: usize, dest: usize) -> bool {
-        let drops_next = Kind::Lose { countdown: 1 };
-        let is_due = |event: &Pending| event.applies_to(src, dest) && event.kind == drops_next;
-        let due = self.pending.iter().position(is_due);
-        if let Some(index) = due {
-            self.pending.remove(index);
-        }
-
-        // If another `lose` was due too, it stays at 1 and takes the next message.
-        for event in &mut self.pending {
+    /// Counts an outgoing message. Returns the fault of the event that takes it, if one does.
+    pub fn intercept(&mut self, src: usize, dest: usize) -> Option<MessageFault> {
+        let mut taken = None;
+        self.pending.retain_mut(|event| {
             if event.applies_to(src, dest)
-                && let Kind::Lose { countdown } = &mut event.kind
+                && let Kind::Intercept { countdown, fault } = &mut event.kind
             {
+                if *countdown == 1 && taken.is_none() {
+                    taken = Some(*fault);
+                    return false;
+                }
+                // An event that was due too stays at 1, and takes the next message.
                 *countdown = (*countdown - 1).max(1);
             }
-        }
-        due.is_some()
+            true
+        });
+        taken
     }
 
     /// Notes that a message has reached the end of its link, where any cut drops it.
@@ -104,11 +107,11 @@ impl Effects {
         self.pending.retain(|event| !drops_it(event));
     }
 
-    /// Returns a warning for each event that dropped nothing.
+    /// Returns a warning for each event that met no message.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         self.pending.iter().map(|event| {
             let reason = match event.kind {
-                Kind::Lose { .. } => "no such message was sent",
+                Kind::Intercept { .. } => "no such message was sent",
                 Kind::Cut => "no message was due to arrive while it lasted",
             };
             format!("'{}' had no effect: {reason}", event.line)
@@ -130,10 +133,18 @@ mod tests {
 
     #[test]
     fn each_lose_drops_one_message_or_is_reported() {
-        let mut effects = effects(&[2, 1, 4, 9].map(|number| Action::Lose(0, 1, number)));
-        let lost: Vec<bool> = (0..5).map(|_| effects.loses(0, 1)).collect();
+        let lose = |nth| {
+            Action::Intercept(Interception {
+                src: 0,
+                dest: 1,
+                pick: Pick::Nth(nth),
+                fault: MessageFault::Lose,
+            })
+        };
+        let mut effects = effects(&[2, 1, 4, 9].map(lose));
+        let lost: Vec<bool> = (0..5).map(|_| effects.intercept(0, 1).is_some()).collect();
         assert_eq!(lost, [true, true, false, true, false]);
-        assert!(!effects.loses(1, 0));
+        assert_eq!(effects.intercept(1, 0), None);
         let expected = "'7 lose n0 n1 9' had no effect: no such message was sent";
         assert_eq!(effects.warnings().collect::<Vec<_>>(), [expected]);
     }

@@ -8,6 +8,7 @@ use crate::recording::event::RunEvent;
 use crate::story::Action;
 use crate::support::failure::Failure;
 use crate::world::nemesis::LastPartition;
+use crate::world::network::Timing;
 use hubcast::time::Instant;
 
 #[derive(Debug)]
@@ -67,14 +68,17 @@ pub struct Packet {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trip {
     pub sent: Instant,
+    /// Includes any delay that a story has added.
     pub wire: Duration,
+    pub timing: Timing,
 }
 
 impl Trip {
     /// The event for the delivery of message `id`, `now`.
     pub fn end(self, id: u64, now: Instant) -> RunEvent<'static, &'static [u8]> {
         let wire = (now - self.sent > self.wire).then_some(self.wire);
-        RunEvent::Receive { id, wire }
+        let is_copy = self.timing.is_copy();
+        RunEvent::Receive { id, wire, is_copy }
     }
 }
 
@@ -112,6 +116,11 @@ impl Engine<'_> {
     /// The next operation and fault are scheduled relative to `due` rather than the current time,
     /// so that a lagging machine does not reduce the load.
     fn handle_event(&mut self, due: Instant, event: Queued) -> Result<(), Failure> {
+        if let Some(extension) = self.find_extension(due, &event) {
+            self.queue.schedule(due + extension, event);
+            return Ok(());
+        }
+
         let now = self.host.now();
         match event {
             // The network. `effects` tracks whether each scripted cut has met any message.
@@ -128,7 +137,7 @@ impl Engine<'_> {
 
             // The load and its faults.
             Queued::NextOperation => {
-                if self.phase == Phase::Load {
+                if self.phase == Phase::Load && !self.is_story() {
                     self.clients.is_operation_due = true;
                     self.begin_due_operation(due)?;
                 }

@@ -21,7 +21,7 @@ use crate::run::spread;
 use crate::support::failure::Failure;
 use crate::support::rng::Rng;
 use crate::world::nemesis::{FaultStart, FaultStep, FaultType, Nemesis, Shape};
-use crate::world::network::DropReason;
+use crate::world::network::{DropReason, Timing};
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -410,6 +410,7 @@ impl Engine<'_> {
             (State::Up, Origin::Client) => self.write_to(node, &line),
             (State::Up, Origin::Server { id, trip }) => {
                 self.recording.record(now, trip.end(id, now))?;
+                self.host.handle_delivery(id, trip.timing);
                 self.write_to(node, &line)
             }
             // As in Maelstrom, a client's request does not wait for a restarted node's `init_ok`.
@@ -436,11 +437,11 @@ impl Engine<'_> {
 
         if buffered.len() < MAX_BUFFERED {
             buffered.push(message);
-            if let Origin::Server { id, .. } = origin {
-                self.host.handle_delay(id);
+            if let Origin::Server { id, trip } = origin {
+                self.host.handle_queueing(id, trip.timing);
             }
-        } else if let Origin::Server { id, .. } = origin {
-            self.drop_message(now, id, DropReason::Down)?;
+        } else if let Origin::Server { id, trip } = origin {
+            self.drop_message(now, id, trip.timing, DropReason::Down)?;
         }
         Ok(())
     }
@@ -449,11 +450,14 @@ impl Engine<'_> {
         &mut self,
         now: Instant,
         id: u64,
+        timing: Timing,
         why: DropReason,
     ) -> Result<(), Failure> {
         self.counts.server.dropped += 1;
-        self.host.handle_drop(id, why);
-        self.recording.record(now, RunEvent::Drop { id, why })
+        self.host.handle_drop(id, timing, why);
+        let is_copy = timing.is_copy();
+        self.recording
+            .record(now, RunEvent::Drop { id, why, is_copy })
     }
 
     /// Handles a packet that has crossed the network. It is dropped if its link is cut by now.
@@ -466,7 +470,7 @@ impl Engine<'_> {
 
     pub(super) fn drop_packet(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         self.transport.release(&packet);
-        self.drop_message(now, packet.id, DropReason::Partition)
+        self.drop_message(now, packet.id, packet.trip.timing, DropReason::Partition)
     }
 
     /// Hands a packet to a service, or queues it at a node.

@@ -124,8 +124,9 @@ impl Engine<'_> {
             return Ok(false);
         };
         self.transport.release(&packet);
-        let why = DropReason::Loss;
-        self.recording.record(now, RunEvent::Drop { id, why })?;
+        let (why, is_copy) = (DropReason::Loss, packet.trip.timing.is_copy());
+        self.recording
+            .record(now, RunEvent::Drop { id, why, is_copy })?;
         Ok(true)
     }
 }

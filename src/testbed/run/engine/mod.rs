@@ -110,6 +110,8 @@ pub struct Engine<'a> {
     awake_at: Instant,
     /// The total delay caused by suspensions since the load began.
     postponed: Duration,
+    /// The [load time](Engine::load_time) until which late messages keep a story running.
+    extended_until: Duration,
     clients: Clients,
     transport: Transport,
     faults: Faults,
@@ -154,6 +156,7 @@ impl<'a> Engine<'a> {
             load_start: Instant::ZERO,
             awake_at: Instant::ZERO,
             postponed: Duration::ZERO,
+            extended_until: Duration::ZERO,
             clients: Clients::new(options),
             transport: Transport::new(options),
             faults: Faults::new(options),
@@ -239,7 +242,7 @@ impl<'a> Engine<'a> {
                 .enforce(&[AnomalyKind::UnknownValue, AnomalyKind::ForgottenCommit]);
         }
 
-        // Warn of each `lose` or `cut` step in a story that dropped no message.
+        // Warn of each network fault in a story that met no message.
         verdict.warnings.extend(self.transport.effects.warnings());
 
         // `test` takes Maelstrom's command line, so say if its default consistency model differs.

@@ -5,8 +5,6 @@
 //! To *record* a message is to write it to the run's files. To *log* it is to print it for
 //! `--log-net-send` or `--log-net-recv`.
 
-use std::time::Duration;
-
 use super::addresses::Purpose;
 use super::clients::Request;
 use super::events::{Packet, Queued, Trip};
@@ -21,7 +19,7 @@ use crate::recording::event::RunEvent;
 use crate::support::failure::Failure;
 use crate::support::ids;
 use crate::support::words::{abridge, describe_cluster};
-use crate::world::network::DropReason;
+use crate::world::network::{DropReason, MessageFault, Timing};
 use crate::world::services;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -206,50 +204,67 @@ impl Engine<'_> {
             self.counts.server.bytes += line.len() as u64 + 1;
         }
 
-        let mut packet = Packet {
-            id,
-            src,
-            dest,
-            line,
-            trip: Trip {
-                sent: now,
-                wire: Duration::ZERO,
-            },
-        };
-
         // The network draws a delay for each copy that will arrive: none, one or two.
-        let [delay, duplicate_delay] = self.transport.send(&packet);
+        let [delay, duplicate_delay] = self.transport.network.send();
         if duplicate_delay.is_some() {
             self.counts.server.duplicated += 1;
         }
+        let random_loss = delay.is_none().then_some(MessageFault::Lose);
+        let fault = random_loss.or(self.transport.effects.intercept(src, dest));
 
         // Tell the host, which runs the nodes. The host of `trace` describes each message.
-        let is_dropped = delay.is_none();
-        self.host.handle_sending(id, src, &packet.line, is_dropped);
-        if is_dropped {
-            self.drop_message(now, id, DropReason::Loss)?;
+        self.host.handle_sending(id, src, &line, fault);
+        if let Some(fault) = fault {
+            self.record_fault(now, id, fault)?;
+        }
+
+        for delay in [delay, duplicate_delay].into_iter().flatten() {
+            for timing in Timing::list(fault) {
+                let trip = Trip {
+                    sent: now,
+                    wire: delay + timing.extra_delay(),
+                    timing,
+                };
+                let packet = Packet {
+                    id,
+                    src,
+                    dest,
+                    line: line.clone(),
+                    trip,
+                };
+                self.schedule_delivery(now, packet)?;
+            }
         }
 
         if self.transport.is_overloaded() {
             let text = format!("sent too much: more than {MAX_IN_FLIGHT} bytes are in flight");
             return Err(Failure::of(route.caused_by, text));
         }
-
-        for delay in [delay, duplicate_delay].into_iter().flatten() {
-            packet.trip.wire = delay;
-            self.schedule_delivery(now, now + delay, packet.clone())?;
-        }
         Ok(())
     }
 
-    /// Arranges for a packet to arrive when it is `due`. If the run imitates Maelstrom's quirks, it
+    /// Counts and records what happens to message `id` as it is sent.
+    fn record_fault(&mut self, now: Instant, id: u64, fault: MessageFault) -> Result<(), Failure> {
+        match fault {
+            MessageFault::Lose => self.drop_message(now, id, Timing::OnTime, DropReason::Loss),
+            MessageFault::Delay(by) => self.recording.record(now, RunEvent::Delay { id, by }),
+            MessageFault::Duplicate(after) => {
+                self.counts.server.duplicated += 1;
+                self.recording
+                    .record(now, RunEvent::Duplicate { id, after })
+            }
+        }
+    }
+
+    /// Arranges for a packet to arrive after its trip. If the run imitates Maelstrom's quirks, it
     /// goes through the destination's [inbox](super::inbox), where others may hold it up.
-    fn schedule_delivery(
-        &mut self,
-        now: Instant,
-        due: Instant,
-        packet: Packet,
-    ) -> Result<(), Failure> {
+    fn schedule_delivery(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
+        let due = now + packet.trip.wire;
+        self.transport.hold(&packet);
+        if packet.trip.timing != Timing::OnTime {
+            self.extend_story(due);
+        }
+
         if self.options.has_quirks() {
             return self.put_in_inbox(now, packet.dest, due, Arrival::Packet(packet));
         }

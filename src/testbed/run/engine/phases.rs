@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::clients::Request;
 use super::events::Queued;
 use super::{Engine, Phase};
-use crate::story::Action;
+use crate::story::{Action, Story};
 use crate::support::failure::Failure;
 use hubcast::time::Instant;
 
@@ -114,6 +114,31 @@ impl Engine<'_> {
     pub(super) fn has_load_settled(&self) -> bool {
         let is_pending = |event: &Queued| matches!(event, Queued::Deliver(_) | Queued::Step(_));
         self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_pending)
+    }
+
+    /// Gives the nodes their quiet time after a late message is `due`, unless the story has an `end`.
+    pub(super) fn extend_story(&mut self, due: Instant) {
+        if !self
+            .options
+            .rules
+            .story
+            .as_ref()
+            .is_some_and(Story::has_end)
+        {
+            let settled = self.load_time(due) + self.quiet_time();
+            self.extended_until = self.extended_until.max(settled);
+        }
+    }
+
+    /// How much longer an `event` that is `due` must wait, if it would end an extended story.
+    pub(super) fn find_extension(&self, due: Instant, event: &Queued) -> Option<Duration> {
+        let is_end = match event {
+            Queued::EndOfLoad => self.has_transcript,
+            Queued::FinalRequests => true,
+            _ => false,
+        };
+        let rest = self.extended_until.saturating_sub(self.load_time(due));
+        (is_end && !rest.is_zero()).then_some(rest)
     }
 
     /// Ends a run with a transcript. The checker needs a final read from each running node.

@@ -73,7 +73,8 @@ impl Engine<'_> {
     /// faults: `12/30 s  1200 ops  3.50 msgs/op  partition`.
     fn draw_load_progress(&self, label: &str) {
         let after_load = self.time_beyond_last_write() + self.quiet_time();
-        let total = (self.options.load.time_limit + after_load).as_secs_f64();
+        let planned = self.options.load.time_limit + after_load;
+        let total = planned.max(self.extended_until).as_secs_f64();
         let elapsed = self.load_time(self.host.now()).as_secs_f64().min(total);
         let ops = self.counts.ops;
         let messages_per_op = self.counts.server.total as f64 / ops.max(1) as f64;

@@ -21,8 +21,8 @@ impl Engine<'_> {
         at: Duration,
         action: Action,
     ) -> Result<(), Failure> {
-        // `effects` tracks the steps that should drop messages, to warn of any that drops none. It
-        // also carries out a step like `lose n0 n1`, by dropping n0's next message to n1.
+        // `effects` tracks the steps that should meet messages, to warn of any that meets none. It
+        // also picks the message for a step like `lose n0 n1`.
         let nodes = self.node_ids.len();
         self.transport.effects.add(at, &action, nodes);
 

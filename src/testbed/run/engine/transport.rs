@@ -1,7 +1,6 @@
 //! Network state for traffic between [servers](super).
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use super::effects::Effects;
 use super::events::Packet;
@@ -26,7 +25,7 @@ pub const MAX_IN_FLIGHT: usize = 256 << 20;
 pub struct Transport {
     pub network: Network,
     pub services: Services,
-    /// The story's faults that have not dropped a message yet.
+    /// The story's faults that have not met a message yet.
     pub effects: Effects,
     pub floods: Floods,
     /// One per server. Only used with Maelstrom's quirks.
@@ -135,15 +134,9 @@ impl Transport {
         self.network.heal(&std::mem::take(&mut self.partition));
     }
 
-    /// Puts a packet in flight and returns a random delay per copy: none if it is dropped, two if
-    /// it is duplicated.
-    pub fn send(&mut self, packet: &Packet) -> [Option<Duration>; 2] {
-        let delays = self.network.send();
-        if self.effects.loses(packet.src, packet.dest) {
-            return [None; 2];
-        }
-        self.bytes_in_flight += packet.line.len() * delays.iter().flatten().count();
-        delays
+    /// Notes that one copy of a packet is in flight.
+    pub fn hold(&mut self, packet: &Packet) {
+        self.bytes_in_flight += packet.line.len();
     }
 
     /// Notes that one copy of a packet was delivered or dropped.

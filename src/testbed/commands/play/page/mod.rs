@@ -12,10 +12,11 @@ use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::{Files, Recorded};
 use crate::report::page::{escape_for_script, list, script, string};
 use crate::report::style::{STYLESHEET, header};
-use crate::story::{Action, Story, Subject};
+use crate::story::{Action, Pick, Story, Subject};
 use crate::support::args::caller;
 use crate::support::html::escape_html;
 use crate::support::terminal::strip_controls;
+use crate::world::network::MessageFault;
 
 const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
@@ -137,8 +138,11 @@ fn sentence_as_json(sentence: &Sentence) -> String {
     let at = sentence.at.as_micros();
     let mark = sentence.mark().map_or(' ', LaneMark::symbol);
     let message = sentence.message.map_or("null".into(), |n| n.to_string());
+    let is_copy = sentence.timing.is_copy();
     let words = string(&sentence.words);
-    format!(r#"{{"at":{at},"mark":"{mark}","message":{message},"words":{words}}}"#)
+    format!(
+        r#"{{"at":{at},"mark":"{mark}","message":{message},"isCopy":{is_copy},"words":{words}}}"#
+    )
 }
 
 /// Returns what the page needs to know about a story: `Story` in `basics.js`.
@@ -170,14 +174,18 @@ pub fn story_as_json(story: &Story) -> String {
 /// Returns a step as JSON, such as `{"at":700,"kind":"kill"}`.
 fn step_as_json(millis: u128, action: &Action) -> String {
     let kind = match action {
-        Action::Lose(..) | Action::LoseEither(..) => "lose",
+        Action::Intercept(step) if step.fault == MessageFault::Lose => "lose",
         Action::Kill(_) => "kill",
         Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => "cut",
         Action::End => "end",
         _ => "other",
     };
     let link = match action {
-        Action::LoseEither(one, other) => format!(r#","link":[{one},{other}]"#),
+        Action::Intercept(step)
+            if step.fault == MessageFault::Lose && step.pick == Pick::Either =>
+        {
+            format!(r#","link":[{},{}]"#, step.src, step.dest)
+        }
         _ => String::new(),
     };
     format!(r#"{{"at":{millis},"kind":"{kind}"{link}}}"#)

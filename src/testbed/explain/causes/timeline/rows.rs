@@ -19,6 +19,7 @@ use crate::recording::reader::{
     self, Completion, Message, Operation, Outage, Partition, Party, Recorded,
 };
 use crate::support::words::{plural, seconds};
+use crate::world::network::Timing;
 
 /// A message that takes longer than this is marked with its arrival time.
 const SLOW_DELIVERY: Duration = Duration::from_millis(3);
@@ -65,6 +66,7 @@ pub fn describe_message(
         at: message.sent.time,
         marks,
         message: Some(index),
+        timing: Timing::OnTime,
         is_fault: false,
         words,
     }

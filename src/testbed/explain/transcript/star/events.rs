@@ -14,11 +14,11 @@ use super::logs::list_log_rows;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::transcript::warm_up;
 use crate::nodes::program::Program;
-use crate::recording::reader::{Message, Operation, Recorded};
+use crate::recording::reader::{Message, Operation, Passage, Recorded};
 use crate::story::{Action, Story};
 use crate::support::words::abridge;
 use crate::workloads::Mark;
-use crate::world::network::DropReason;
+use crate::world::network::{DropReason, MessageFault, Timing};
 
 /// Events within this time of each other count as simultaneous. In virtual time they would be, but
 /// processes take a moment to read and write.
@@ -38,8 +38,8 @@ pub struct Delta {
     /// Any other fields, each as ", name=value".
     pub extras: String,
     pub sent: Mark,
-    pub arrived: Option<Mark>,
-    pub dropped: Option<(Mark, DropReason)>,
+    pub fault: Option<MessageFault>,
+    pub passages: Vec<Passage>,
 }
 
 /// A client's request to a node, and the node's reply.
@@ -66,9 +66,9 @@ pub enum Event<'a> {
     LateReply(Exchange<'a>, &'a Message<'a>),
     Sent(usize),
     /// A delta reaches a node that is down, and waits for it.
-    Queued(usize),
-    Arrived(usize),
-    Dropped(usize, DropReason),
+    Queued(usize, Timing),
+    Arrived(usize, Timing),
+    Dropped(usize, Timing, DropReason),
     /// A node writes a line to stderr.
     Logged(Sentence),
 }
@@ -102,8 +102,8 @@ impl Delta {
             ack: count("ack")?,
             extras: extras.collect(),
             sent: message.sent,
-            arrived: message.arrived,
-            dropped: message.dropped,
+            fault: message.fault(),
+            passages: message.passages().collect(),
         })
     }
 
@@ -112,17 +112,22 @@ impl Delta {
         self.offset + self.values.len() as u64
     }
 
-    /// When it began to wait for its receiver, if that was down when the delta was due.
-    fn find_queueing(&self, run: &Recorded<'_>, latency: Duration) -> Option<Mark> {
-        let due = self.sent.time + latency;
-        if self.dropped.is_some() || due > find_end(run) {
+    /// When it began to wait for its receiver, if that was down when this `passage` was due.
+    fn find_queueing(
+        &self,
+        passage: Passage,
+        run: &Recorded<'_>,
+        latency: Duration,
+    ) -> Option<Mark> {
+        let due = self.sent.time + latency + passage.timing.extra_delay();
+        if passage.dropped.is_some() || due > find_end(run) {
             return None;
         }
 
         let outage = run.outages[self.dest].iter().find(|outage| {
             outage.start.time < due + ONE_INSTANT
                 && outage.end.is_none_or(|end| due < end.time)
-                && self.arrived.is_none_or(|at| outage.start < at)
+                && passage.arrived.is_none_or(|at| outage.start < at)
         })?;
         Some(Mark {
             index: self.sent.index.max(outage.start.index),
@@ -183,8 +188,13 @@ impl<'a> Exchange<'a> {
 fn find_receipt(story: &Story, run: &Recorded<'_>, node: usize, sent: Mark, reply: Mark) -> Mark {
     let later_event = |message: &Message<'_>| match message.link()? {
         (src, _) if src == node => Some(message.sent),
-        (_, dest) if dest == node && message.sent.time + story.latency >= sent.time => {
-            message.arrived
+        (_, dest) if dest == node => {
+            let on_time = message.sent.time + story.latency;
+            let is_later = |it: &Passage| on_time + it.timing.extra_delay() >= sent.time;
+            message
+                .passages()
+                .filter(is_later)
+                .find_map(|it| it.arrived)
         }
         _ => None,
     };
@@ -221,11 +231,18 @@ pub fn list_events<'a>(
     let mut events = list_steps(story, run);
     for (index, delta) in deltas.iter().enumerate() {
         events.push((delta.sent, Event::Sent(index)));
-        let queued = delta.find_queueing(run, story.latency);
-        events.extend(queued.map(|at| (at, Event::Queued(index))));
-        events.extend(delta.arrived.map(|at| (at, Event::Arrived(index))));
-        if let Some((at, reason)) = delta.dropped {
-            events.push((at, Event::Dropped(index, reason)));
+        for &passage in &delta.passages {
+            let timing = passage.timing;
+            let queued = delta.find_queueing(passage, run, story.latency);
+            events.extend(queued.map(|at| (at, Event::Queued(index, timing))));
+            events.extend(
+                passage
+                    .arrived
+                    .map(|at| (at, Event::Arrived(index, timing))),
+            );
+            if let Some((at, reason)) = passage.dropped {
+                events.push((at, Event::Dropped(index, timing, reason)));
+            }
         }
     }
     // Other programs often log every message, which would bury the transcript.

@@ -59,8 +59,9 @@ fn find_turns(run: &Recorded<'_>) -> BTreeMap<(Party, Instant), u64> {
         turns
             .entry((message.src, message.sent.time))
             .or_insert(before);
-        if let Some(at) = message.arrived {
-            turns.insert((message.dest, at.time), at.index);
+        for at in message.arrivals() {
+            let turn = turns.entry((message.dest, at.time)).or_default();
+            *turn = at.index.max(*turn);
         }
     }
     turns

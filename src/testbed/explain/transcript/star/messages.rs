@@ -16,11 +16,11 @@ use hubcast::time::Instant;
 use super::events::{Delta, ONE_INSTANT};
 use super::stream::Stream;
 use super::{Flush, Narrator};
-use crate::explain::transcript::text::describe_delta;
+use crate::explain::transcript::text::{announce, describe_delta};
 use crate::explain::transcript::{Fate, Kind, LaneMark, Transfer, TransferEnd};
 use crate::support::terminal::Style;
 use crate::support::words::{duration, list};
-use crate::world::network::DropReason;
+use crate::world::network::{DropReason, MessageFault, Timing};
 
 impl Narrator<'_> {
     /// Adds a sentence about the sending of the delta at `index`, and records the delta in the list
@@ -44,13 +44,19 @@ impl Narrator<'_> {
         }
         self.begin_transfer(index, kind);
 
-        // A scripted loss drops the delta as soon as it is sent, so the same sentence says so.
-        let mut style = style_of(delta);
-        if let Some((_, DropReason::Loss)) = delta.dropped {
-            words += "; it is dropped";
-            style = Style::Dropped;
-        }
-        self.add(style, &[(src, LaneMark::Sent)], Some(index), words);
+        words += announce(delta.fault, "; it is dropped");
+        let style = match delta.fault {
+            Some(MessageFault::Lose) => Style::Dropped,
+            _ => style_of(delta),
+        };
+        let marks = [(src, LaneMark::Sent)];
+        self.add(style, &marks, Some((index, Timing::OnTime)), words);
+    }
+
+    /// Whether the sending of the delta at `index` has been described.
+    pub(super) fn is_described(&self, index: usize) -> bool {
+        let timing = self.deltas[index].passages[0].timing;
+        self.transfers.contains_key(&(index, timing))
     }
 
     /// Says that `node` flushes the batch that began at `batch_start`, unless its delta to another
@@ -82,15 +88,15 @@ impl Narrator<'_> {
     /// n0 receives [11 12] at offset 1, ack 2 (only 12 is new)
     /// n1 receives ack 3 (acknowledges 11 and 12)
     /// ```
-    pub(super) fn describe_arrival(&mut self, index: usize) {
+    pub(super) fn describe_arrival(&mut self, index: usize, timing: Timing) {
         let delta = &self.deltas[index];
         let Delta { src, dest, .. } = *delta;
         self.describe_sent_before_input(dest, &delta.values, Some(delta));
-        self.end_transfer(index, Fate::Arrived);
+        self.end_transfer(index, timing, Fate::Arrived);
 
         // These notes compare the delta with what the receiver knew before the delta arrived.
         let mut notes = Vec::new();
-        if self.transfers[&index].queued.is_some() {
+        if self.transfers[&(index, timing)].queued.is_some() {
             notes.push("queued while it was down".into());
         }
         notes.extend(self.describe_duplicates(delta));
@@ -107,9 +113,10 @@ impl Narrator<'_> {
         let acked = stream.receive_ack(delta);
         notes.extend(self.describe_ack(delta, &acked));
 
-        let words = format!("n{dest} receives {}", notation(delta)) + &parenthesize(&notes);
+        let contents = timing.describe(&notation(delta));
+        let words = format!("n{dest} receives {contents}") + &parenthesize(&notes);
         let marks = [(src, LaneMark::Sender), (dest, LaneMark::Received)];
-        self.add(style_of(delta), &marks, Some(index), words);
+        self.add(style_of(delta), &marks, Some((index, timing)), words);
 
         if is_taken {
             self.add_values(dest, &delta.values, Some(src), self.now.time);
@@ -125,6 +132,7 @@ impl Narrator<'_> {
             .iter()
             .filter(|it| it.dest == delta.dest && shares_values(it));
         let next_copy = copies
+            .flat_map(|it| &it.passages)
             .filter_map(|it| it.arrived)
             .filter(|at| *at > self.now)
             .min();
@@ -136,23 +144,24 @@ impl Narrator<'_> {
             .any(|it| shares_values(it) || (it.dest == delta.src && it.ack >= delta.end()))
     }
 
-    pub(super) fn describe_queueing(&mut self, index: usize) {
+    pub(super) fn describe_queueing(&mut self, index: usize, timing: Timing) {
         let delta = &self.deltas[index];
         let Delta { src, dest, .. } = *delta;
         let now = self.now.time;
         self.transfers
-            .entry(index)
+            .entry((index, timing))
             .and_modify(|it| it.queued = Some(now));
 
-        let words = format!("n{dest} is down, so this is queued: {}", notation(delta));
+        let contents = timing.describe(&notation(delta));
+        let words = format!("n{dest} is down, so this is queued: {contents}");
         let marks = [(src, LaneMark::Sender), (dest, LaneMark::Queued)];
-        self.add(style_of(delta), &marks, Some(index), words);
+        self.add(style_of(delta), &marks, Some((index, timing)), words);
     }
 
-    pub(super) fn describe_drop(&mut self, index: usize, reason: DropReason) {
+    pub(super) fn describe_drop(&mut self, index: usize, timing: Timing, reason: DropReason) {
         let delta = &self.deltas[index];
         let Delta { src, dest, .. } = *delta;
-        self.end_transfer(index, Fate::Dropped);
+        self.end_transfer(index, timing, Fate::Dropped);
 
         let reason = match reason {
             // The sentence about its sending has said so.
@@ -160,9 +169,10 @@ impl Narrator<'_> {
             DropReason::Partition => "the link is cut",
             DropReason::Down => "it is down",
         };
-        let words = format!("n{dest} does not receive {}: {reason}", notation(delta));
+        let contents = timing.describe(&notation(delta));
+        let words = format!("n{dest} does not receive {contents}: {reason}");
         let marks = [(src, LaneMark::Sender), (dest, LaneMark::Dropped)];
-        self.add(Style::Dropped, &marks, Some(index), words);
+        self.add(Style::Dropped, &marks, Some((index, timing)), words);
     }
 
     /// Says which of a delta's values are new to its receiver, unless they all are.
@@ -208,14 +218,19 @@ impl Narrator<'_> {
             queued: None,
             end: None,
         };
-        self.transfers.insert(index, transfer);
+        for passage in &delta.passages {
+            self.transfers
+                .insert((index, passage.timing), transfer.clone());
+        }
     }
 
     /// Records what has become of the delta at `index`.
-    fn end_transfer(&mut self, index: usize, fate: Fate) {
+    fn end_transfer(&mut self, index: usize, timing: Timing, fate: Fate) {
         let at = self.now.time;
         let end = Some(TransferEnd { at, fate });
-        self.transfers.entry(index).and_modify(|it| it.end = end);
+        self.transfers
+            .entry((index, timing))
+            .and_modify(|it| it.end = end);
     }
 }
 

@@ -30,8 +30,9 @@ use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::Recorded;
 use crate::story::{Action, Story, Subject};
 use crate::support::terminal::{self, Style};
-use crate::support::words::{list, plural};
+use crate::support::words::list;
 use crate::workloads::Mark;
+use crate::world::network::Timing;
 use events::{Delta, Event, ONE_INSTANT, PROMPT_REPLY};
 use stream::Stream;
 
@@ -67,7 +68,7 @@ struct Narrator<'a> {
     is_simulated: bool,
     deltas: &'a [Delta],
     /// The deltas whose sending has been described, by index.
-    transfers: BTreeMap<usize, Transfer>,
+    transfers: BTreeMap<(usize, Timing), Transfer>,
     /// How many of the deltas belong to the warm-up. [`Transcript::messages`] has the others.
     warm_up_deltas: usize,
     /// The event being described.
@@ -103,7 +104,7 @@ pub fn narrate(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<T
 /// and has no summary.
 pub fn narrate_aborted(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<Transcript> {
     let messages = run.messages.iter();
-    let marks = messages.map(|message| message.arrived.unwrap_or(message.sent));
+    let marks = messages.map(|message| message.arrivals().last().unwrap_or(message.sent));
     narrate_until(Some(marks.max()?.time), story, program, run)
 }
 
@@ -143,17 +144,21 @@ fn narrate_until(
             Event::Request(exchange) => narrator.describe_request(exchange),
             Event::QueuedRequest(exchange) => narrator.describe_queued_request(exchange),
             Event::LateReply(exchange, reply) => narrator.describe_late_reply(exchange, reply),
-            Event::Sent(index) if narrator.transfers.contains_key(&index) => {}
+            Event::Sent(index) if narrator.is_described(index) => {}
             Event::Sent(index) => narrator.describe_sending(index),
             Event::Logged(row) => narrator.add(Style::Plain, &row.marks, None, row.words),
-            Event::Queued(index) => narrator.describe_queueing(index),
-            Event::Arrived(index) => narrator.describe_arrival(index),
-            Event::Dropped(index, reason) => narrator.describe_drop(index, reason),
+            Event::Queued(index, timing) => narrator.describe_queueing(index, timing),
+            Event::Arrived(index, timing) => narrator.describe_arrival(index, timing),
+            Event::Dropped(index, timing, reason) => narrator.describe_drop(index, timing, reason),
         }
     }
 
-    let transfers = narrator.transfers.split_off(&narrator.warm_up_deltas);
-    narrator.transcript.messages = transfers.into_values().collect();
+    for ((index, timing), transfer) in std::mem::take(&mut narrator.transfers) {
+        if let Some(index) = index.checked_sub(narrator.warm_up_deltas) {
+            let messages = &mut narrator.transcript.messages;
+            messages.insert((index, timing), transfer);
+        }
+    }
     if abort.is_none() {
         narrator.summarize();
     }
@@ -259,7 +264,7 @@ impl<'a> Narrator<'a> {
     /// Adds the closing summary.
     fn summarize(&mut self) {
         let reason = self.describe_ending();
-        let messages = plural(self.transcript.messages.len(), "message");
+        let messages = self.transcript.count_messages();
         let words = format!("{reason} after {messages}: {}", self.describe_values());
         // The summary must appear even if the last event belongs to the warm-up.
         self.now = self.now.max(self.run.began);
@@ -286,10 +291,10 @@ impl<'a> Narrator<'a> {
 
         // A node with a bug can be silent although it has work left.
         let is_done = self.streams.values().all(Stream::is_idle);
-        let is_working = !is_done && messages.iter().any(is_recent);
-        let is_silent = !is_working && !messages.iter().any(is_in_flight);
+        let is_working = !is_done && messages.values().any(is_recent);
+        let is_silent = !is_working && !messages.values().any(is_in_flight);
 
-        if matches!(self.story.actions.last(), Some((_, Action::End))) {
+        if self.story.has_end() {
             "the story ends"
         } else if is_silent {
             "silence"
@@ -341,12 +346,12 @@ impl<'a> Narrator<'a> {
         !self.story.is_warm || self.now >= self.run.began
     }
 
-    /// Adds a sentence about the current event. `delta` is the index of the one that it describes.
+    /// Adds a sentence about the current event. `delta` identifies the one that it describes.
     fn add(
         &mut self,
         style: Style,
         marks: &[(usize, LaneMark)],
-        delta: Option<usize>,
+        delta: Option<(usize, Timing)>,
         words: String,
     ) {
         if !self.has_begun() {
@@ -356,7 +361,8 @@ impl<'a> Narrator<'a> {
         let sentence = Sentence {
             at: self.now.time,
             marks: marks.to_vec(),
-            message: delta.and_then(|index| index.checked_sub(self.warm_up_deltas)),
+            message: delta.and_then(|(index, _)| index.checked_sub(self.warm_up_deltas)),
+            timing: delta.map_or(Timing::OnTime, |(_, timing)| timing),
             is_fault: false,
             words,
         };

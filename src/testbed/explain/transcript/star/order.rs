@@ -54,7 +54,7 @@ impl Narrator<'_> {
         let first = self.deltas.partition_point(|delta| delta.sent < self.now);
         (first..self.deltas.len())
             .filter(move |index| self.deltas[*index].src == node)
-            .filter(|index| !self.transfers.contains_key(index))
+            .filter(|index| !self.is_described(*index))
     }
 
     /// Whether the events so far give a delta's sender its contents, and a reason to send it.
