@@ -485,6 +485,33 @@ fn write_node(path: &Path, fatal_value: i64) {
 }
 
 #[test]
+fn a_step_takes_exactly_its_message_while_others_are_pending() {
+    let session = Session::start("intercept", "--bin flood");
+    let story = "nodes 2\n0 broadcast n1 11\n0 broadcast n1 12\n";
+    let (mut story, run) = session.act("0", "broadcast n1 13", story).unwrap();
+    let ids = Vec::from_iter(FinalState::new(&run).flights.into_keys());
+    let (first, second, third) = (ids[0], ids[1], ids[2]);
+
+    let mut run = Json::Null;
+    for step in [
+        format!("delay {second} by 2000"),
+        format!("lose {first}"),
+        format!("duplicate {third} after 2000"),
+    ] {
+        (story, run) = session.act("50000", &step, &story).unwrap();
+    }
+    run.to_string().assert_contains_all(&[
+        format!(r#""drop","id":{first},"#).as_str(),
+        &format!(r#""delay","id":{second},"by":2000000"#),
+        &format!(r#""duplicate","id":{third},"after":2000000"#),
+        &format!(r#""recv","id":{third},"copy":true"#),
+    ]);
+
+    let again = session.act("50000", &format!("lose {third}"), &story);
+    assert!(again.is_err(), "a message should take only one step");
+}
+
+#[test]
 fn a_users_node_runs_interactively_until_ctrl_c() {
     let dir = empty_dir("own-node");
     let (node, file) = (dir.join("node.sh"), dir.join("begin.story"));

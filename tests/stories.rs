@@ -128,6 +128,55 @@ fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
 }
 
 #[test]
+fn late_messages_and_copies_are_shown_for_other_programs_too() {
+    let story = stories().join("late-and-twice.story");
+    for node in ["star", "flood"] {
+        let actual = trace(0, "late", &format!("--bin {node}"), Some(&story)).stdout;
+        let golden = story.with_extension(format!("{node}.txt"));
+        assert_eq!(read_golden(&golden, &actual), actual);
+    }
+}
+
+#[test]
+fn a_story_waits_for_a_late_message_unless_it_has_an_end() {
+    let story = "nodes 2\n0 duplicate n1 n0 after 60000\n0 broadcast n1 11\n";
+    for node in ["", "--bin star", "--bin flood"] {
+        for (end, copies) in [("", 1), ("900 end", 0)] {
+            trace_text(0, "waits", node, &format!("{story}{end}"));
+            let messages = read_result("waits", "messages.jsonl");
+            assert_eq!(messages.matches(r#""copy":true"#).count(), copies);
+
+            // The extra time brings no requests beyond the broadcast and the final reads.
+            let history = read_result("waits", "history.jsonl");
+            assert_eq!(history.matches("invoke").count(), 3);
+        }
+    }
+}
+
+#[test]
+fn nodes_get_time_to_pass_on_a_late_message() {
+    let story =
+        "nodes 3\nexpect all\n0 delay n1 n0 by 60000\n0 delay n0 n2 by 60000\n0 broadcast n1 11";
+    trace_text(0, "pass-on", "--bin flood", story);
+}
+
+#[test]
+fn a_copy_gets_through_a_cut_that_dropped_its_original() {
+    let story = "nodes 2\nexpect all\n0 duplicate n0 n1 either after 600\n0 cut n1\n\
+                 0 broadcast n1 11\n300 heal";
+    let traces = trace_text(0, "copy", "--bin flood", story).stdout;
+    traces.assert_contains_all(&["a partition drops n1's", "n0 receives a copy of it"]);
+}
+
+#[test]
+fn a_delay_or_duplicate_that_meets_no_message_is_reported() {
+    for line in ["0 delay n0 n1 2 by 5", "0 duplicate n0 n1 either after 5"] {
+        let transcript = trace_text(0, "unmet", "--bin star", line).stdout;
+        transcript.assert_contains(&format!("'{line}' had no effect"));
+    }
+}
+
+#[test]
 fn a_story_may_have_a_single_node() {
     trace_text(0, "single", "", "nodes 1\nexpect all\n0 broadcast n0 11\n");
     read_result("single", "story.svg").assert_contains(">n0<");

@@ -17,8 +17,8 @@
 //! A `/step` body starts with a line giving the time (in microseconds, or `now`) and the step, such
 //! as `cut n3`. `lose 17` drops the message with that `id` in the recording. With a time other
 //! than `now`, `delay 17 by 2000` and `duplicate 17 after 2000` work likewise. The story follows.
-//! The response contains the new story, both as text and parsed, plus the recording if the nodes are
-//! built in.
+//! The response contains the new story, both as text and parsed, plus the recording if the nodes
+//! are built in.
 
 mod examples;
 mod live;

@@ -67,6 +67,7 @@ impl Message<'_> {
                 }
                 if let Some(passage) = self.scripted.get_mut(usize::from(is_copy)) {
                     passage.arrived = Some(now);
+                    passage.wire = wire;
                 }
             }
             RunEvent::Drop { why, is_copy, .. } => {

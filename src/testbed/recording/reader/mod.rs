@@ -104,8 +104,8 @@ pub struct Message<'a> {
     pub wire: Option<Duration>,
     /// When the node was given this request from a client, if it had to wait in the testbed.
     pub dequeued: Option<Mark>,
-    /// When and why the network dropped it. One that a story duplicates counts as dropped only if it
-    /// never arrived.
+    /// When and why the network dropped it. One that a story duplicates counts as dropped only if
+    /// it never arrived.
     pub dropped: Option<(Mark, DropReason)>,
     /// Whether it is a stale reply from `seq-kv`.
     pub is_stale: bool,
@@ -118,6 +118,8 @@ pub struct Message<'a> {
 pub struct Passage {
     pub timing: Timing,
     pub arrived: Option<Mark>,
+    /// As in [`Message::wire`].
+    pub wire: Option<Duration>,
     pub dropped: Option<(Mark, DropReason)>,
 }
 
@@ -205,9 +207,16 @@ impl Message<'_> {
         let ordinary = self.scripted.is_empty().then_some(Passage {
             timing: Timing::OnTime,
             arrived: self.arrived,
+            wire: self.wire,
             dropped: self.dropped,
         });
         self.scripted.iter().copied().chain(ordinary)
+    }
+
+    /// The passage that [`Message::arrived`] or [`Message::dropped`] is about.
+    pub fn main_passage(&self) -> Passage {
+        let is_main = |it: &Passage| (it.arrived, it.dropped) == (self.arrived, self.dropped);
+        self.passages().find(is_main).unwrap_or_default()
     }
 
     /// When it arrived, and when a story's copy did.
@@ -330,6 +339,12 @@ impl<'a> Recorded<'a> {
     pub fn is_down_at(&self, node: usize, at: Mark) -> bool {
         let covers = |outage: &Outage| outage.start <= at && outage.end.is_none_or(|end| at < end);
         self.outages[node].iter().any(covers)
+    }
+
+    /// Whether `node` was down or paused between when a message was `due` and when it `arrived`.
+    pub fn was_queued(&self, node: usize, due: Instant, arrived: Mark) -> bool {
+        let overlaps = |it: &Outage| it.start < arrived && it.end.is_none_or(|end| due < end.time);
+        self.outages[node].iter().any(overlaps)
     }
 
     /// When the node was next killed after `after`.

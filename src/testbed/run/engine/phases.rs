@@ -116,7 +116,7 @@ impl Engine<'_> {
         self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_pending)
     }
 
-    /// Gives the nodes their quiet time after a late message is `due`, unless the story has an `end`.
+    /// Gives the nodes their quiet time after a late message is `due`, in a story without `end`.
     pub(super) fn extend_story(&mut self, due: Instant) {
         if !self
             .options

@@ -187,7 +187,7 @@ impl<'a> Spread<'a> {
     fn receipts(&self, node: usize, messages: &[usize]) -> Vec<Mark> {
         let given = self.values.find_given(self.item, &self.carriers);
         let given = given.filter_map(|(at, to)| (to == node).then_some(at));
-        let arrivals = self.messages_to(node, messages).filter_map(|it| it.arrived);
+        let arrivals = self.messages_to(node, messages).flat_map(Message::arrivals);
         given.chain(arrivals).collect()
     }
 

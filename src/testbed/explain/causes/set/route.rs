@@ -27,10 +27,7 @@ impl Step {
     /// How long the message waited for its receiver to come back, if that was down or paused.
     pub fn time_queued(&self, run: &Recorded<'_>) -> Duration {
         let due = self.sent.time + self.on_wire;
-        let was_down = run.outages[self.dest].iter().any(|outage| {
-            outage.start < self.arrived && outage.end.is_none_or(|end| due < end.time)
-        });
-        if was_down {
+        if run.was_queued(self.dest, due, self.arrived) {
             self.arrived.time - due
         } else {
             Duration::ZERO

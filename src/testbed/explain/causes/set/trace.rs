@@ -24,7 +24,7 @@ use crate::explain::causes::diagram::Sentence;
 use crate::recording::reader::{Completion, Message, Party, Recorded};
 use crate::support::words::{article, duration, join, plural, seconds};
 use crate::workloads::Mark;
-use crate::world::network::DropReason;
+use crate::world::network::{DropReason, Timing};
 
 /// Events within this window are merged into one sentence.
 const MERGE_WINDOW: Duration = Duration::from_millis(5);
@@ -41,18 +41,21 @@ pub(super) struct Hop {
     dest: usize,
     /// The message's index in the run.
     message: usize,
+    timing: Timing,
 }
 
 impl Hop {
     /// The hop of the run's `message`, if it went from one node to another and was dropped.
     pub(super) fn of_dropped(run: &Recorded<'_>, message: usize) -> Option<Hop> {
         let (src, dest) = run.messages[message].link()?;
-        let (at, _) = run.messages[message].dropped?;
+        let passage = run.messages[message].main_passage();
+        let (at, _) = passage.dropped?;
         Some(Hop {
             src,
             at,
             dest,
             message,
+            timing: passage.timing,
         })
     }
 }
@@ -147,11 +150,13 @@ impl Spread<'_> {
     /// The hop of the run's `message`, if it went from one node to another and arrived.
     fn find_delivered_hop(&self, message: usize) -> Option<Hop> {
         let (src, dest) = self.run.messages[message].link()?;
+        let passage = self.run.messages[message].main_passage();
         Some(Hop {
             src,
-            at: self.run.messages[message].arrived?,
+            at: passage.arrived?,
             dest,
             message,
+            timing: passage.timing,
         })
     }
 
@@ -170,7 +175,8 @@ impl Spread<'_> {
         hops.sort();
 
         let share_sentence = |hop: &Hop, next: &Hop| {
-            hop.src == next.src && next.at.time - hop.at.time <= MERGE_WINDOW
+            (hop.src, hop.timing) == (next.src, next.timing)
+                && next.at.time - hop.at.time <= MERGE_WINDOW
         };
         let mut sentences = Vec::new();
         for group in hops.chunk_by(share_sentence) {
@@ -180,7 +186,8 @@ impl Spread<'_> {
 
             let receive = self.run.subject(&receivers, ["receives", "receive"]);
             let sender = self.name(first.src);
-            let words = format!("{receive} it from {sender}{}", remark(first.message));
+            let what = first.timing.describe(&format!("it from {sender}"));
+            let words = format!("{receive} {what}{}", remark(first.message));
             let sentence = Sentence::at_nodes(first.at.time, &receivers, LaneMark::Received, words);
             sentences.push(sentence.with_message(first.src, first.message));
         }
@@ -229,18 +236,19 @@ impl Spread<'_> {
             .filter(was_needed)
     }
 
-    /// Describes these dropped messages, with one sentence per reason.
+    /// Describes these dropped messages, with one sentence per reason and timing.
     pub(super) fn describe_drops(&self, hops: impl Iterator<Item = Hop>) -> Vec<Sentence> {
-        let mut by_reason: BTreeMap<String, Vec<Hop>> = BTreeMap::new();
+        let mut by_reason: BTreeMap<(String, Timing), Vec<Hop>> = BTreeMap::new();
         for hop in hops {
             if let Some(cause) = self.find_drop(&self.run.messages[hop.message]) {
-                by_reason.entry(cause.reason()).or_default().push(hop);
+                let key = (cause.reason(), hop.timing);
+                by_reason.entry(key).or_default().push(hop);
             }
         }
 
         by_reason
             .iter()
-            .map(|(reason, hops)| self.summarize_drops(reason, hops))
+            .map(|((reason, _), hops)| self.summarize_drops(reason, hops))
             .collect()
     }
 
@@ -259,10 +267,11 @@ impl Spread<'_> {
         let senders: BTreeSet<usize> = hops.iter().map(|hop| hop.src).collect();
         let receivers: BTreeSet<usize> = hops.iter().map(|hop| hop.dest).collect();
         let (from, to) = (self.run.names(&senders), self.run.names(&receivers));
-        let words = match hops.len() {
-            1 => format!("{reason} {from}'s message to {to}"),
-            count => format!("{until}{reason} {count} messages from {from} to {to}"),
+        let what = match hops.len() {
+            1 => format!("{from}'s message to {to}"),
+            count => format!("{count} messages from {from} to {to}"),
         };
+        let words = format!("{until}{reason} {}", first.timing.describe(&what));
 
         let receivers = Vec::from_iter(receivers);
         Sentence::at_nodes(first.at.time, &receivers, LaneMark::Dropped, words)
@@ -272,6 +281,11 @@ impl Spread<'_> {
     /// Why a message was dropped, or `None` if it was not.
     pub(super) fn find_drop(&self, message: &Message<'_>) -> Option<DropCause> {
         let (at, reason) = message.dropped?;
+        Some(self.explain_drop(message.dest, at, reason))
+    }
+
+    /// The cause for a message to `dest` that was dropped `at` that point.
+    pub(super) fn explain_drop(&self, dest: Party, at: Mark, reason: DropReason) -> DropCause {
         let dropped_by = |subject: &str, end| DropCause {
             subject: subject.into(),
             present: "drops",
@@ -279,7 +293,7 @@ impl Spread<'_> {
             end,
         };
 
-        Some(match (reason, message.dest) {
+        match (reason, dest) {
             (DropReason::Partition, _) => {
                 let partition = self.run.partitions.iter().rfind(|it| it.start <= at.time);
                 let healed = partition.and_then(|partition| partition.end);
@@ -288,7 +302,7 @@ impl Spread<'_> {
             }
             (DropReason::Down, Party::Node(node)) => self.blame_outage(node, at),
             _ => dropped_by("the network", None),
-        })
+        }
     }
 
     /// The cause for a message that was dropped `at` a time when its receiver was not running.
@@ -327,7 +341,9 @@ impl Spread<'_> {
         let (from, to) = (self.name(last.src), self.name(last.dest));
         let kind = self.run.messages[last.message].kind();
         let article = article(kind);
-        let words = format!("{to} receives it from {from} in {article} `{kind}` (last delivery)");
+        let what = format!("it from {from} in {article} `{kind}`");
+        let what = last.timing.describe(&what);
+        let words = format!("{to} receives {what} (last delivery)");
         let sentence = Sentence::at_nodes(last.at.time, &[last.dest], LaneMark::Received, words);
         Some(sentence.with_message(last.src, last.message))
     }

@@ -22,11 +22,12 @@ use super::{Spread, Values};
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::timeline::{Focus, describe_fields};
 use crate::explain::causes::{Explanation, LaneMark};
-use crate::recording::reader::{Message, Recorded};
+use crate::recording::reader::{Message, Passage, Recorded};
 use crate::support::words::{list, plural, seconds};
-use crate::world::network::DropReason;
+use crate::world::network::{MessageFault, Timing};
 
-/// How many rows a trace gains before the remaining messages are only counted. Drops are exempt.
+/// How many rows a trace gains before the remaining messages are only counted. Those that a
+/// step has taken are exempt.
 const MAX_ROWS: usize = 20;
 
 /// The messages between the nodes of a `broadcast` story, sorted by what they are about.
@@ -54,7 +55,8 @@ impl<'a> Wire<'a> {
 
         for (position, (value, trace)) in traces.iter_mut().enumerate() {
             let is_stray_loss = |index: usize, about: &BTreeSet<usize>| {
-                is_lost(&self.values.run.messages[index]) && about.is_disjoint(&traced)
+                let fault = self.values.run.messages[index].fault();
+                fault == Some(MessageFault::Lose) && about.is_disjoint(&traced)
             };
             let messages = self.subjects.iter().filter(|(index, about)| {
                 about.contains(value) || (position == 0 && is_stray_loss(**index, about))
@@ -110,11 +112,6 @@ fn find_newest_value(values: &Values<'_>, message: &Message<'_>) -> BTreeSet<usi
     newest.into_iter().collect()
 }
 
-/// Whether a `lose` step dropped the message.
-fn is_lost(message: &Message<'_>) -> bool {
-    matches!(message.dropped, Some((_, DropReason::Loss)))
-}
-
 /// A message's type and fields, which are sorted because their order differs between languages.
 fn quote(message: &Message<'_>) -> String {
     let mut body = message.body.load();
@@ -137,22 +134,25 @@ impl Spread<'_> {
         for index in messages {
             let message = &self.run.messages[index];
             let is_shown = shown.contains(&index);
-            if rows.len() < MAX_ROWS || is_lost(message) {
+            let is_taken = message.fault().is_some();
+            if rows.len() < MAX_ROWS || is_taken {
                 let retransmission = self.describe_retransmission(index, &copies);
                 // A message that never ends has a row only for its sending.
                 let has_ended = message.arrived.is_some() || message.dropped.is_some();
                 let needs_fate = !is_shown && (has_ended || retransmission.is_none());
 
                 rows.extend(retransmission);
-                if needs_fate {
-                    rows.extend(self.describe_fate(index, copies.contains(&index)));
+                for passage in message.passages() {
+                    if needs_fate || passage.timing != message.main_passage().timing {
+                        rows.extend(self.describe_fate(index, passage, &copies));
+                    }
                 }
             } else if !is_shown {
                 omitted.push(index);
             }
 
             // In a large cluster, only some nodes get a lane.
-            if is_lost(message) {
+            if is_taken {
                 trace
                     .nodes
                     .splice(..0, message.link().map(|(_, dest)| dest));
@@ -214,41 +214,56 @@ impl Spread<'_> {
             .collect()
     }
 
-    /// Describes what became of a message that was not the first to deliver the value.
-    fn describe_fate(&self, index: usize, is_copy: bool) -> Option<Sentence> {
+    /// Describes what became of a `passage` that was not the first to deliver the value.
+    fn describe_fate(&self, index: usize, passage: Passage, copies: &[usize]) -> Option<Sentence> {
         let message = &self.run.messages[index];
         let (src, dest) = message.link()?;
         let (from, to, body) = (self.name(src), self.name(dest), quote(message));
         let row = |at, mark, words| Sentence::at_nodes(at, &[dest], mark, words);
 
-        if let Some((at, _)) = message.dropped {
-            let reason = self.find_drop(message)?.reason();
-            let words = format!("{reason} {from}'s {body} to {to}");
+        let timing = passage.timing;
+        let named = timing.describe(&format!("{from}'s {body} to {to}"));
+        if let Some((at, why)) = passage.dropped {
+            let reason = self.explain_drop(message.dest, at, why).reason();
+            let words = format!("{reason} {named}");
             return Some(row(at.time, LaneMark::Dropped, words).with_message(src, index));
         }
 
-        let Some(at) = message.arrived else {
-            let words = format!("{from} sends {to} {body}, which has not arrived by the end");
+        let Some(at) = passage.arrived else {
+            let words = match timing {
+                Timing::OnTime => {
+                    format!("{from} sends {to} {body}, which has not arrived by the end")
+                }
+                _ => format!("not delivered by the end: {named}"),
+            };
             let sent = message.sent.time;
             return Some(Sentence::at_nodes(sent, &[src], LaneMark::Sent, words));
         };
 
         // A node that was killed may have forgotten its first copy.
         let is_first_copy_safe = |first| self.run.next_kill(dest, first).is_none_or(|it| at < it);
-        let words = if !is_copy {
-            format!("{to} receives {body} from {from}")
+        let what = if !copies.contains(&index) || timing != Timing::OnTime {
+            format!("{body} from {from}")
         } else if self.arrived_at(dest).is_some_and(is_first_copy_safe) {
-            format!("{to} receives a duplicate from {from}")
+            format!("a duplicate from {from}")
         } else {
-            format!("{to} receives it from {from} again")
+            format!("it from {from} again")
         };
+        let mut words = format!("{to} receives {}", timing.describe(&what));
+
+        let was_queued = |wire| self.run.was_queued(dest, message.sent.time + wire, at);
+        if timing != Timing::OnTime && passage.wire.is_some_and(was_queued) {
+            words += " (queued while it was down)";
+        }
         Some(row(at.time, LaneMark::Received, words).with_message(src, index))
     }
 
     /// Counts the messages that get no row, and says where any were dropped. Shows a single one.
     fn summarize_omitted(&self, omitted: &[usize], copies: &[usize]) -> Vec<Sentence> {
         let [first, .., last] = omitted else {
-            let describe = |index: &usize| self.describe_fate(*index, copies.contains(index));
+            let describe = |&index: &usize| {
+                self.describe_fate(index, self.run.messages[index].main_passage(), copies)
+            };
             return omitted.iter().filter_map(describe).collect();
         };
 

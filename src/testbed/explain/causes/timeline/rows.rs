@@ -16,7 +16,7 @@ use super::{Exchanges, Focus, body, count_kinds, key_of};
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
 use crate::recording::reader::{
-    self, Completion, Message, Operation, Outage, Partition, Party, Recorded,
+    self, Completion, Message, Operation, Outage, Partition, Party, Passage, Recorded,
 };
 use crate::support::words::{plural, seconds};
 use crate::world::network::Timing;
@@ -162,7 +162,13 @@ fn add_delivery_notes(
         notes.extend(focus.note(exchanges, index).map(|note| note.text.clone()));
     }
 
-    notes.extend(describe_transit(exchanges, index));
+    for passage in message.passages() {
+        let transit = describe_transit(exchanges, index, passage);
+        notes.extend(transit.map(|note| match passage.timing {
+            Timing::Copy(_) => format!("a copy {note}"),
+            timing => timing.describe(&note),
+        }));
+    }
 
     // A reply without a row of its own is summed up here: "write_ok at 0.101 s".
     if let Some(reply) = exchanges.reply(index)
@@ -187,10 +193,10 @@ fn add_delivery_notes(
     }
 }
 
-/// A note for message `index` if it was dropped, slow or never delivered.
-fn describe_transit(exchanges: &Exchanges<'_>, index: usize) -> Option<String> {
+/// A note for a `passage` of message `index` if it was dropped, slow or never delivered.
+fn describe_transit(exchanges: &Exchanges<'_>, index: usize, passage: Passage) -> Option<String> {
     let message = &exchanges.run.messages[index];
-    if let Some((_, reason)) = message.dropped {
+    if let Some((_, reason)) = passage.dropped {
         return Some(format!("DROPPED: {}", reason.name()));
     }
 
@@ -200,10 +206,11 @@ fn describe_transit(exchanges: &Exchanges<'_>, index: usize) -> Option<String> {
         return None;
     }
 
-    let Some(arrived) = message.arrived else {
+    let Some(arrived) = passage.arrived else {
         return Some("still in flight when the run ended".into());
     };
-    let is_slow = arrived.time - message.sent.time > SLOW_DELIVERY;
+    let is_slow =
+        passage.timing != Timing::OnTime || arrived.time - message.sent.time > SLOW_DELIVERY;
     is_slow.then(|| format!("arrived at {}", seconds(arrived.time)))
 }
 
@@ -243,7 +250,10 @@ pub fn describe_faults(
         }
     }
 
-    let drops: Vec<_> = messages().filter_map(|message| message.dropped).collect();
+    let drops: Vec<_> = messages()
+        .flat_map(Message::passages)
+        .filter_map(|passage| passage.dropped)
+        .collect();
     for &Partition { start, end } in &run.partitions {
         let is_during = |at: Instant| start <= at && end.is_none_or(|end| at <= end);
         if drops.iter().any(|(at, _)| is_during(at.time)) {
