@@ -132,6 +132,10 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         ("foreign", is_other_program.to_string()),
         ("program", string(&program(options))),
         ("node_count", options.nodes.count.to_string()),
+        (
+            "time_limit",
+            options.load.time_limit.as_micros().to_string(),
+        ),
         ("latency", options.network.latency.as_micros().to_string()),
     ]
 }

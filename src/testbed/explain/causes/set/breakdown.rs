@@ -162,9 +162,12 @@ impl MessageBreakdown {
         if !self.is_exact {
             "These are estimates, because the testbed can read only some of the values".into()
         } else if values < 1.05 {
-            "Values travelled one per message".into()
+            "Values were sent one per message".into()
         } else {
-            format!("Values travelled {values:.1} per message, of which {new:.1} were new")
+            format!(
+                "On average, a message with values carried {values:.1} of them, and {new:.1} \
+                 were new to its receiver"
+            )
         }
     }
 
@@ -313,8 +316,8 @@ mod tests {
             "of the 7.00 messages per operation, 2.00 delivered a new value, 1.00 sent values \
              straight back to their sender, 1.00 repeated an earlier message, typically after 50 \
              ms (a round trip takes 40 ms on the wire), 1.00 were redundant (another route was \
-             faster), 1.00 were replies, 1.00 carried no value (ping). Values travelled 2.0 per \
-             message, of which 0.8 were new"
+             faster), 1.00 were replies, 1.00 carried no value (ping). On average, a message with \
+             values carried 2.0 of them, and 0.8 were new to its receiver"
         );
     }
 

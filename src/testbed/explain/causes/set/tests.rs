@@ -461,6 +461,7 @@ fn messages_that_are_read_in_part_prove_no_count_route_or_hold() {
     let breakdown = MessageBreakdown::new(&values, 2.0, latency).to_string();
     breakdown.assert_contains("estimates");
     breakdown.assert_lacks("per message");
+    breakdown.assert_lacks("On average");
 }
 
 #[test]

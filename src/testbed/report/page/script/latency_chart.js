@@ -20,6 +20,22 @@ const findNearestDot = (x, y) => {
   return nearest;
 };
 
+// Returns when the clients stop sending requests, until their final reads.
+const findEndOfLoad = () => {
+  const first = requests.type.findIndex(type => LOAD_REQUESTS.includes(type));
+  return (requestTimes[first] ?? 0) + data.time_limit;
+};
+
+const drawEndOfReads = ({c}, x, top, bottom) => {
+  c.strokeStyle = c.fillStyle = colours.ink;
+  c.lineWidth = 1.3;
+  c.setLineDash([2, 3]);
+  drawLine(c, x, top, x, bottom);
+  c.setLineDash([]);
+  alignText(c, 'right', 'top');
+  drawOutlinedText(c, 'reads end', x - 4, top, 3);
+};
+
 const addLatencyChart = () => {
   const longest = latencies.reduce((longest, {latency}) => Math.max(longest, latency / 1000), 0);
   const firstLimit = data.limits.length ? data.limits[0][3] : 0;
@@ -29,8 +45,10 @@ const addLatencyChart = () => {
     ? `${plural(lost, ITEM)} ${lost === 1 ? 'was' : 'were'} lost. Half of the others`
     : `Half of the ${ITEMS}`;
   const quantileText = quantiles
-    ? `${half} were on all nodes within ${formatNumber(quantiles.p50)} ms, and all within ${formatNumber(quantiles.p100)} ms.`
+    ? `${half} have a stable latency of at most ${formatNumber(quantiles.p50)} ms; the maximum is ${formatNumber(quantiles.p100)} ms.`
     : `No ${ITEM} became stable.`;
+  const readsEnd = findEndOfLoad();
+  const definition = `Stable latency lasts until the last read that misses ${withArticle(ITEM)}. Regular reads end at ${formatSeconds(readsEnd, 1)}, so a wait beyond that is cut short here.`;
   const otherNetwork =
     data.limits_apply || !data.limits.length
       ? []
@@ -41,7 +59,7 @@ const addLatencyChart = () => {
 
   addChart({
     title: `Stable latency of each ${ITEM}, ms`,
-    about: [quantileText, ...otherNetwork, ...higherLimits].join(' '),
+    about: [quantileText, definition, ...otherNetwork, ...higherLimits].join(' '),
     legend: [
       ['delta', `${withArticle(ITEM)}, at the time when a node accepted it`],
       ['line', 'median'],
@@ -59,6 +77,7 @@ const addLatencyChart = () => {
       c.strokeStyle = colours.ink;
       if (quantiles) drawLine(c, left, y(quantiles.p50), right, y(quantiles.p50));
       drawLimits(area, y, maximum);
+      if (readsEnd <= END) drawEndOfReads(area, x(readsEnd), y(maximum), y(0));
       const picked = isNumbered ? -1 : latencies.findIndex(({item}) => item === state.item);
       if (picked >= 0) {
         c.strokeStyle = colours.ink;
