@@ -71,10 +71,13 @@ fn transcripts_match_their_golden_files_and_fit_80_columns() {
     let mut files = find_files("story");
     files.push(default_story());
     assert!(files.len() >= 10, "expected at least 10 stories: {files:?}");
+    let mut runs = Vec::from_iter(files.into_iter().map(|story| (story, "")));
+    runs.push((root().join("src/lesson/stories/tour.story"), "--bin star"));
+
     let mut changed = Vec::new();
-    for story in &files {
+    for (story, args) in &runs {
         let name = story.file_stem().unwrap().display();
-        let actual = trace(0, "transcripts", "", Some(story)).stdout;
+        let actual = trace(0, "transcripts", args, Some(story)).stdout;
         let too_long = actual.lines().find(|line| line.chars().count() > MAX_WIDTH);
         assert_eq!(
             too_long, None,

@@ -7,6 +7,7 @@
 
 mod contrast;
 mod findings;
+mod lecture;
 mod malformed;
 mod mechanisms;
 mod page;
@@ -17,11 +18,14 @@ mod play_outcome;
 mod play_saved;
 #[path = "../support/processes.rs"]
 mod processes;
+#[path = "../support/random.rs"]
+mod random;
 mod remote;
 mod replay;
 mod star;
 mod story;
 mod strange;
+mod streams;
 mod talk;
 #[path = "../support/size.rs"]
 mod test_size;

@@ -49,7 +49,7 @@ fn check_centre(page: &mut Page, hub: Option<usize>) {
 }
 
 /// Writes a copy of the Python program at `path` with one replacement, and returns its quoted path.
-fn edit(name: &str, path: &str, from: &str, to: &str) -> String {
+pub fn edit(name: &str, path: &str, from: &str, to: &str) -> String {
     let source = fs::read_to_string(root().join(path)).unwrap();
     assert!(source.contains(from), "{path} should contain {from}");
     let program = format!("{DIR}/{name}.py");
@@ -84,6 +84,10 @@ fn the_report_knows_the_star() {
 
     page.open("star-cut", "partition --virtual --seed 1 --bin star");
     page.save_full_page("star-cut-light");
+    page.check(
+        "the latency chart says when the reads end",
+        r"/reads end at 20\.0\ss/.test($('charts').textContent) || $('charts').textContent",
+    );
     page.check(
         "the legend and the counts name the kinds of messages",
         "/deltastandalone ackretransmission/.test($('legend').textContent)
@@ -191,22 +195,12 @@ fn the_playground_knows_the_star() {
     let story = "nodes 3\nlatency 100\n0 lose n0 n2\n0 broadcast n1 11\n60 broadcast n2 12\n150 broadcast n0 13\n";
     page.eval(&format!("submit({story:?}).then(drawn)"));
 
-    let mut check_status = |at: u32, node: usize, expected: &str| {
-        page.check(
-            &format!("at {at} ms, n{node} shows \"{expected}\""),
-            &format!(
-                "goTo({at}); drawn().then(() => {{
-                   const status = all('#status-{node} text').map(each => each.textContent).filter(Boolean).join('; ');
-                   return status === '{expected}' || status;
-                 }})"
-            ),
-        );
-    };
-    check_status(50, 1, "awaits ack: 11");
-    check_status(120, 0, "next batch: 11 for n2");
-    check_status(200, 0, "next batch: 12 13 for n1, 11 13 for n2");
-    check_status(300, 0, "next batch: 12 13 for n1; awaits ack: 11 13");
-    check_status(9000, 0, "");
+    page.check(
+        "the hub has a batch for each leaf",
+        "goTo(300); drawAll();
+         const cells = ['#stream-0-1 .batch b', '#stream-0-2 .sent b'].map(row => all(row).map(each => each.textContent));
+         cells.join(' ') === '13,12 11,13' || cells",
+    );
     page.eval("goTo(330)");
     page.save_viewport("star-play");
     page.check(
@@ -225,7 +219,7 @@ fn the_playground_knows_the_star() {
     );
     page.check(
         "the legend is the star's",
-        "/delta.*ack.*retransmission.*a batch for each leaf/s.test($('legend').innerText) || $('legend').innerText",
+        "/delta.*ack.*retransmission.*numbered by offset/s.test($('legend').innerText) || $('legend').innerText",
     );
     close_session(page, session);
 
@@ -236,7 +230,7 @@ fn the_playground_knows_the_star() {
         "the saved page of a port shows the retransmission, its reason and what waits",
         r"goTo(run.messages.find(each => each.original).sent + 1);
           drawn().then(() => /^n0 retransmits a delta with .* \(still unacknowledged/.test($('say').textContent)
-            && $('status-0').textContent === 'awaits ack: 11 12' || $('say').textContent)",
+            && all('#stream-0-2 .sent').length === 2 || $('say').textContent)",
     );
 
     let init = r#"field(body, "node_ids", list))"#;

@@ -160,11 +160,11 @@ impl Line {
             .is_some_and(|rest| rest.starts_with(b"\""))
     }
 
-    /// The line's text, with its timestamp made relative to `begin`.
+    /// The line's text, with its timestamp made relative to `begin`. An earlier one is negative.
     pub fn text_since(&self, begin: Instant) -> String {
         match self.split_time() {
             Some((time, rest)) => {
-                let micros = time.as_micros().saturating_sub(begin.as_micros());
+                let micros = time.as_micros() as i64 - begin.as_micros() as i64;
                 format!("{TIME}{micros}{}", String::from_utf8_lossy(rest))
             }
             None => String::from_utf8_lossy(&self.text).into_owned(),

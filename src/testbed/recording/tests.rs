@@ -170,11 +170,12 @@ fn times_are_relative_to_the_story_start() {
     let lines = "{\"t\":1,\"event\":\"heal\"}\n{\"t\":5,\"event\":\"begin\"}\n\
                  {\"t\":8,\"event\":\"input-end\"}\n{\"t\":9,\"eve";
     let files = Files::from_text(lines, "");
-    let shifted = r#"[{"t":0,"event":"heal"},{"t":0,"event":"begin"},{"t":3,"event":"input-end"}]"#;
+    let shifted =
+        r#"[{"t":-4,"event":"heal"},{"t":0,"event":"begin"},{"t":3,"event":"input-end"}]"#;
     assert_eq!(files.events_as_json(None), shifted);
     assert_eq!(
         files.events_as_json(Some(30)),
-        r#"[{"t":0,"event":"heal"}]"#
+        r#"[{"t":-4,"event":"heal"}]"#
     );
     let ended = files.parse().input_ended.map(|at| at.time);
     assert_eq!(ended, Some(Instant::from_micros(3)));

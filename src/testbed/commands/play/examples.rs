@@ -25,7 +25,10 @@ const FOR_HUBCAST: &[(&str, &str)] = &[
 ];
 
 /// Shown for the star, before the lesson's stories.
-const FOR_STAR: &[(&str, &str)] = &[("The star at work", star::STORY)];
+const FOR_STAR: &[(&str, &str)] = &[
+    example!("A tour of the star", "src/lesson/stories/tour.story"),
+    ("The star at work", star::STORY),
+];
 
 /// The lesson's stories, which suit any broadcast node.
 const FOR_BROADCAST: &[(&str, &str)] = &[

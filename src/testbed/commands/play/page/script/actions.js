@@ -32,9 +32,12 @@ const openStory = async text => {
   playFromStart();
 };
 
-/** @type {(step: () => string) => Promise<void>} Adds a step at the time on screen, and discards all later ones. */
-const act = async step => {
-  const [wasFollowing, at] = [isFollowing || isUpToDate(), t];
+/**
+ * Adds a step at the time on screen, and discards all later ones. Processes take it as they run, unless it `needsReplay`.
+ * @type {(step: () => string, needsReplay?: boolean) => Promise<void>}
+ */
+const act = async (step, needsReplay = false) => {
+  const [wasFollowing, at] = [!needsReplay && (isFollowing || isUpToDate()), t];
   const isDone = await change('step', () => `${wasFollowing ? 'now' : Math.round(at * 1000)} ${step()}\n${editor.value}`);
   if (!isDone) return;
   editor.scrollTop = editor.scrollHeight;
@@ -58,15 +61,22 @@ const toggleNode = node => act(() => `${isDownAt(node, t) ? 'start' : 'kill'} n$
 /** @type {(node: number) => unknown} */
 const toggleLinks = node => act(() => `${isCutOff(node, t) ? 'heal' : 'cut'} n${node}`);
 
-/** @type {(message: Message) => boolean} */
-const canDrop = message => !isSaved && !isDropped(message) && Math.max(message.from, message.to) < SERVICE;
+/** @type {(message: Message) => boolean} A message can be dropped, delayed or duplicated, but only one of those. */
+const canDisturb = message =>
+  !isSaved && !isDropped(message) && message.lateBy === undefined && !copyOf(message) && Math.max(message.from, message.to) < SERVICE;
+/** Longer than the usual timeouts, so that a retransmission overtakes the message. The buttons name it too. */
+const LATENESS = 2000;
+/** @type {(message: Message) => unknown} */
+const delay = ({id}) => act(() => `delay ${id} by ${LATENESS}`, true);
+/** @type {(message: Message) => unknown} */
+const duplicate = ({id}) => act(() => `duplicate ${id} after ${LATENESS}`, true);
 /** @type {(message: Message) => unknown} */
 const drop = message => {
   dropPoints.set(dropKey(message), Math.min(0.9, (t - message.sent) / run.latency));
   return act(() => `lose ${message.id}`);
 };
 /** @type {(message: Message) => unknown} A click drops a moving message, and inspects a paused one. */
-const pressMessage = message => ((isPlaying || isFollowing) && canDrop(message) ? drop(message) : inspect(message));
+const pressMessage = message => ((isPlaying || isFollowing) && canDisturb(message) ? drop(message) : inspect(message));
 
 /**
  * Heals a cut link. Otherwise cuts it, or drops the first message that it can still catch. So a click
@@ -78,7 +88,7 @@ const pressLink = (a, b) => {
   if (linkTool.value === 'cut') return act(() => `cut n${a} n${b} both`);
   const deadline = isFollowing ? t + 2 * LIVE_DELAY : t;
   const message = run.messages.find(each =>
-    linkId(each.from, each.to) === linkId(a, b) && each.sent <= t && each.sent + run.latency > deadline && canDrop(each));
+    linkId(each.from, each.to) === linkId(a, b) && each.sent <= t && each.sent + run.latency > deadline && canDisturb(each));
   if (message) return drop(message);
   return isArmedAt(linkId(a, b), t) || act(() => `lose n${a} n${b} either`);
 };

@@ -16,7 +16,7 @@
  *
  * @typedef {object} Recording
  * @property {any[]} lines The events of `messages.jsonl`.
- * @property {{at: number, mark: string, message: number | null, words: string}[]} sentences
+ * @property {{at: number, mark: string, message: number | null, isCopy: boolean, words: string}[]} sentences
  *   The transcript, with times in microseconds. Only hubcast and the star have one.
  *
  * @typedef {object} Commands What the user can type, quoted for a shell.
@@ -47,6 +47,7 @@ const editor = /** @type {HTMLTextAreaElement} */ ($('story'));
 const slider = /** @type {HTMLInputElement} */ ($('time'));
 const speedMenu = /** @type {HTMLSelectElement} */ ($('speed'));
 const linkTool = /** @type {HTMLSelectElement} */ ($('linktool'));
+const linkMenu = /** @type {HTMLSelectElement} */ ($('linkmenu'));
 const stderrToggle = /** @type {HTMLInputElement} */ ($('stderr'));
 const isHubcast = DATA.program === 'hubcast';
 /** Whether the page is a recording without a server, so that its story cannot change. */
@@ -55,16 +56,10 @@ const isSaved = DATA.run !== undefined;
 /** @type {(body: any) => boolean} Whether a message has the wire format of `src/star.rs`. Go writes no values as null. */
 const isStarDelta = body => !isHubcast && body.type === 'delta'
   && Number.isInteger(body.offset) && Number.isInteger(body.ack) && Array.isArray(body.values ?? []);
-/** @type {(recording: Recording) => boolean} Whether the nodes only exchange such deltas with n0. */
-const isStarRecording = ({lines}) => {
-  const traffic = lines.filter(line => line.event === 'send').map(line => line.message)
-    .filter(({src, dest}) => !/^c\d+$/.test(src) && !/^c\d+$/.test(dest));
-  return traffic.length > 0 && traffic.every(({src, dest, body}) => isStarDelta(body) && (src === 'n0') !== (dest === 'n0'));
-};
-/** Whether the nodes are the star, or a recording of a port of it. */
-const isStar = DATA.program === 'star' || (!isHubcast && DATA.run !== undefined && isStarRecording(DATA.run));
+/** Whether the nodes are the star, or a port of it. */
+const isStar = () => run.streams !== undefined;
 /** Whether n0 is a hub that batches, and every sender keeps its values until they are acknowledged. */
-const hasHub = isHubcast || isStar;
+const hasHub = () => isHubcast || isStar();
 
 let story = DATA.story;
 /** @type {Run} */

@@ -2,6 +2,7 @@
 
 /**
  * @typedef {object} ClientRequest
+ * @property {number} id
  * @property {number} t
  * @property {number} node
  * @property {string} kind
@@ -56,19 +57,19 @@ const describeReply = ({kind, value}, body) => {
 /** @type {(request: ClientRequest) => boolean} */
 const isValueRequest = ({kind}) => kind === 'broadcast' || kind === 'send';
 
-/** @type {(at: number, client: number, node: number, body: any) => boolean} Returns whether the request is part of the story. */
-const addRequest = (at, client, node, body) => {
+/** @type {(at: number, id: number, client: number, node: number, body: any) => boolean} Returns whether the request is part of the story. */
+const addRequest = (at, id, client, node, body) => {
   const [value, words] = describeRequest(body, node) ?? [];
   const isWhyRead = value === '?' && client >= CLIENTS * run.nodes;
   if (isWhyRead) return false;
   if (!words) return true;
 
   run.lastInput[node] = at;
-  const request = {t: at, node, value, kind: body.type, delta: body.type === 'add' ? body.delta : 0, txn: body.type === 'txn' ? body.txn : [], confirmed: Infinity};
+  const request = {id, t: at, node, value, kind: body.type, delta: body.type === 'add' ? body.delta : 0, txn: body.type === 'txn' ? body.txn : [], confirmed: Infinity};
   run.requests.push(request);
   inferValues(at, node, body);
   run.waiting.set(`${client} ${asText(body.msg_id)}`, request);
-  tell(at, words);
+  tell(at, words, {request, key: eventKey('send', id)});
   return true;
 };
 

@@ -50,7 +50,12 @@ const setUpPlayback = () => {
   $('step').onclick = stepForward;
   $('back').onclick = stepBack;
   $('now').onclick = follow;
-  linkTool.onchange = () => linkTool.blur();
+  // A control that kept the focus would take the keys, so that Space would press it again.
+  for (const menu of [linkTool, linkMenu, speedMenu]) menu.onchange = () => menu.blur();
+  document.onclick = ({detail}) => {
+    const button = /** @type {HTMLElement | null} */ (document.querySelector(':is(button, [role=button]):focus'));
+    if (detail) button?.blur();
+  };
   $('first').onclick = rewind;
   $('present').onclick = () => setPresenting();
   $('close').onclick = closeDetails;

@@ -7,6 +7,12 @@ const POLL_PATIENCE = 3000;
 /** The index in `run.sentences` of the last event that has happened. */
 const currentEvent = () => shownEvent ?? run.sentences.findLastIndex(each => each.at <= t);
 
+/** @type {(at: number, key: string) => boolean} Of the events at the time on screen, those of later steps are yet to happen. */
+const hasHappened = (at, key) => at < t || (at === t && !run.sentences.slice(currentEvent() + 1).some(each => each.at === t && each.key === key));
+
+/** @type {() => Sentence | undefined} The story's last `say` so far. */
+const currentCaption = () => run.sentences.slice(0, currentEvent() + 1).findLast(each => each.isCaption);
+
 /** @type {unknown[]} What the list was last drawn from. */
 let listed = [];
 const drawEvents = () => {
@@ -48,7 +54,7 @@ const findHeadline = () => {
   if (needsSummary) return {words: afterShortfalls('The recording stops here.')};
 
   // While the story plays, its last caption stays.
-  const caption = isPlaying || isFollowing ? sentences.findLast(each => each.isCaption) : undefined;
+  const caption = isPlaying || isFollowing ? currentCaption() : undefined;
   return caption ?? sentences.at(-1) ?? {words: ''};
 };
 
@@ -57,7 +63,13 @@ const drawHeadline = () => {
   // A screen reader cannot keep up while the story plays.
   $('say').ariaLive = isPlaying || isFollowing ? 'off' : 'polite';
   setText($('say'), words);
-  setText($('about'), story.about);
+
+  // A caption stays on screen during its part, above each step.
+  const caption = currentCaption()?.words;
+  const isAuthors = story.captions.some(([, text]) => text === caption);
+  setText($('caption'), caption && isAuthors && caption !== words ? caption : '');
+  document.body.classList.toggle('captioned', story.captions.length > 0);
+  setText($('about'), $('caption').textContent ? '' : story.about);
   $('inspect').style.visibility = message ? 'visible' : 'hidden';
   $('inspect').onclick = () => message && inspect(message);
 };

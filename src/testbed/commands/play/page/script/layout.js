@@ -2,8 +2,8 @@
 
 const narrowScreen = matchMedia('(max-width: 600px)');
 const nodeScale = () => Math.min(1, (narrowScreen.matches ? 8 : 9) / (run.nodes + 3));
-/** On the ring, a node's outer side is free of links. But a big ring leaves no room for a hub's messages. */
-const isHubCentred = () => hasHub && run.nodes > 7;
+/** On the ring, a node's outer side is free of links. But a big or narrow ring leaves no room for a hub's messages. */
+const isHubCentred = () => hasHub() && run.nodes > (isStar() ? 3 : 7);
 
 /** @type {number[][]} The position of each node. */
 let places = [];
@@ -69,8 +69,8 @@ const addLink = (a, b) => {
 
 /** The height of the row of buttons between a node and its status. */
 const TOOL_ROW = isSaved ? 0 : 32;
-/** The room above and below the ring for buttons and status. Only hubcast and the star have a second line of it. */
-const ringMargin = () => ((hasHub ? 104 : 87) + TOOL_ROW) * nodeScale();
+/** The room above and below the ring for buttons and status. Only hubcast has a second line of it. */
+const ringMargin = () => ((isHubcast ? 104 : 87) + TOOL_ROW) * nodeScale();
 const ringTop = () => Math.min(...places.map(([, y]) => y)) - ringMargin();
 /** The height of the row with a central hub's buttons. */
 const HUB_ROW = isSaved ? 0 : 40;
@@ -113,21 +113,29 @@ const addButtons = (node, group) => {
   }
 };
 
+/** @type {() => number[]} The half-extents of the ring. The star's leaves room for its streams. */
+const ringSize = () => {
+  if (narrowScreen.matches) return [140, run.nodes > 3 ? 190 : 130];
+  if (isStar()) return run.nodes > 3 ? [220, run.nodes > 5 ? 220 : 195] : [165, 160];
+  return [310, run.nodes > 7 ? 210 : run.nodes > 4 ? 130 : 105];
+};
+
 let layout = '';
 const layOut = () => {
-  const wanted = [run.nodes, run.workload, run.service, narrowScreen.matches].join();
+  const wanted = [run.nodes, run.workload, run.service, isStar(), narrowScreen.matches].join();
   if (layout === wanted) return;
   layout = wanted;
-  const [width, height] = narrowScreen.matches ? [140, run.nodes > 3 ? 190 : 130] : [310, run.nodes > 7 ? 210 : run.nodes > 4 ? 130 : 105];
+  const [width, height] = ringSize();
   places = arrange(width, height);
   const top = ringTop() - (isHubCentred() ? HUB_ROW * nodeScale() : 0);
   const bottom = Math.max(...places.map(([, y]) => y)) + ringMargin();
-  const side = width + 88 + Math.max(...allNodes().map(shiftOf));
+  const side = width + 92 + Math.max(...allNodes().map(shiftOf));
   $('svg').setAttribute('viewBox', `${-side} ${top} ${2 * side} ${bottom - top}`);
   for (const id of ['links', 'nodes', 'labels']) $(id).replaceChildren();
   const servers = run.service ? [...allNodes(), SERVICE] : allNodes();
   for (const a of allNodes()) for (const b of servers.slice(a + 1)) addLink(a, b);
   allNodes().forEach(addNode);
   if (run.service) $('nodes').append(draw('g', {id: 'service', class: 'node'}, draw('circle', {class: 'body', r: 38}), draw('text', {y: 5}, run.service)));
-  $('legend').dataset.shows = [isStar ? 'star' : DATA.program, run.workload === 'kafka' ? 'log' : 'gossip'].join(' ');
+  $('streams').hidden = !isStar();
+  $('legend').dataset.shows = [isStar() ? 'star' : DATA.program, run.workload === 'kafka' ? 'log' : 'gossip'].join(' ');
 };

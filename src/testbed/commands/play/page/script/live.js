@@ -17,9 +17,9 @@ const liveNow = () => performance.now() + clockOffset - run.zero - LIVE_DELAY;
 /** @type {(time: number) => number} The time of the story's last step by then. */
 const lastStepBy = time => story.steps.findLast(({at, kind}) => at <= time && kind !== 'end')?.at ?? 0;
 /** The moment that a live page shows. It stops shortly after the last event, to keep that in view. */
-const liveMoment = () => Math.max(0, Math.min(liveNow(), Math.max(run.end, lastStepBy(liveNow())) + 3.5 * run.latency));
+const liveMoment = () => Math.max(0, Math.min(liveNow(), Math.max(run.end, lastStepBy(liveNow()), lastArrivalDue() - run.latency) + 3.5 * run.latency));
 /** When the last message in flight should arrive. On a busy machine, the page hears of that late. */
-const lastArrivalDue = () => (run.messages.findLast(({fate}) => fate === '')?.sent ?? -Infinity) + run.latency;
+const lastArrivalDue = () => Math.max(...run.messages.filter(({fate}) => fate === '').map(dueOf));
 /** Whether the story has no more steps, and the nodes have fallen silent. */
 const isQuiet = () => {
   const now = liveNow();

@@ -30,20 +30,21 @@ const disableIdleControls = () => {
 /** @type {unknown[]} What the page was last drawn from. */
 let drawnState = [];
 const drawAll = () => {
-  const state = [t, run, run.end, run.logs.length, story, shownEvent, isPlaying, isFollowing, hasEnded, isQuiet(), isPollOverdue(), run.responsive.size, run.service, run.topology, stderrToggle.checked, $('lanes').clientWidth];
+  const state = [t, run, run.end, run.logs.length, story, shownEvent, isPlaying, isFollowing, hasEnded, isQuiet(), isPollOverdue(), run.responsive.size, run.service, run.topology, stderrToggle.checked, linkMenu.selectedIndex, $('lanes').clientWidth];
   if (state.every((each, index) => each === drawnState[index])) return;
   drawnState = state;
   layOut();
   drawMessages();
   drawLinks();
   drawNodes();
+  drawStreams();
   drawTable();
   drawEvents();
   drawTimeline();
   drawHeadline();
   drawNotes();
   disableIdleControls();
-  setText($('clock'), `${seconds(t)}, ${plural(run.messages.filter(each => each.sent <= t).length, 'message')}`);
+  setText($('clock'), `${seconds(t)}, ${plural(sentMessages().filter(each => each.sent <= t).length, 'message')}`);
   setText($('play'), isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : 'Play');
   $('speedlabel').hidden = isFollowing;
   $('now').hidden = !DATA.isLive || isFollowing || hasEnded;
@@ -51,12 +52,15 @@ const drawAll = () => {
   if (document.activeElement !== slider) slider.value = String(t);
 };
 
+/** @type {(message: Message) => boolean} A late message moves only at the start and the end of its way. */
+const isMoving = ({sent, lateBy = 0}) => [sent, sent + lateBy].some(start => start <= t && t < start + run.latency * 1.4);
+
 /** @type {(elapsed: number) => void} Advances the time on screen after this much real time. */
 const advance = elapsed => {
   let speed = Number(speedMenu.value);
   const next = run.sentences.find(each => each.at > t + 1e-6)?.at ?? run.end;
   const previous = run.sentences.findLast(each => each.at <= t)?.at ?? 0;
-  const isInFlight = run.messages.some(each => each.sent <= t && each.end > t && t < each.sent + run.latency * 1.4);
+  const isInFlight = run.messages.some(each => each.end > t && isMoving(each));
   // A silence takes at most a second.
   if (!isInFlight) speed = Math.max(speed, (next - previous) / 1000);
   if (stepEnd !== null) speed = Math.max(speed, (stepEnd - t) / 150, 0.002);

@@ -1,38 +1,26 @@
-// Works out from the messages so far what hubcast or the star is doing: their roles, and what waits.
+// Works out from the messages so far the nodes' roles, and what waits in hubcast's nodes.
 
 /** @typedef {{role: string, status: string[], batch: unknown[]}} NodeState */
 
 /**
- * The values that the hub has yet to send to each leaf, or a leaf to the hub. Peers with none are left out.
- * @type {(node: number, sent: Message[], received: Message[]) => {peer: number, items: unknown[]}[]}
+ * The values that the hub has yet to send to some leaf, or a leaf to the hub.
+ * @type {(node: number, sent: Message[], received: Message[]) => unknown[]}
  */
-const findBatches = (node, sent, received) => {
+const findBatch = (node, sent, received) => {
   if (run.workload === 'kafka') return [];
   const arrived = received.flatMap(each => each.payload);
   // A counter's total, like a write, replaces the earlier ones for its key.
   const items = run.workload === 'broadcast'
     ? valuesAt(node, t).values.filter(value => run.requests.some(each => each.value === value))
     : node === 0 ? [...new Map(arrived.map(item => [String(item).split('=')[0], item])).values()] : [];
-  // The star batches for a peer whether or not it is reachable.
-  const peers = (node === 0 ? allNodes().slice(1) : [0]).filter(peer => isStar || (!isDownAt(peer, t) && !isCutAt(node, peer, t)));
-  return peers.map(peer => {
+  const peers = neighboursOf(node).filter(peer => !isDownAt(peer, t) && !isCutAt(node, peer, t));
+  return peers.flatMap(peer => {
     const known = new Set([
-      ...(isCounter() || isStar ? [] : valuesAt(peer, t).values),
+      ...(isCounter() ? [] : valuesAt(peer, t).values),
       ...[...sent, ...received].filter(each => each.from === peer || each.to === peer).flatMap(each => each.payload),
     ]);
-    return {peer, items: items.filter(item => !known.has(item))};
-  }).filter(batch => batch.items.length);
-};
-
-/**
- * The status line for a node's batches, which hold `all` between them. The star's hub flushes each leaf's on its own.
- * @type {(batches: {peer: number, items: unknown[]}[], all: unknown[]) => string}
- */
-const describeBatches = (batches, all) => {
-  const areAlike = batches.every(({items}) => items.length === all.length);
-  if (!isStar || (areAlike && batches.length > 1)) return `next batch: ${abbreviate(all)}`;
-  if (batches.length > 2) return `next batches: ${abbreviate(all)}`;
-  return `next batch: ${batches.map(({peer, items}) => `${abbreviate(items)} for n${peer}`).join(', ')}`;
+    return items.filter(item => !known.has(item));
+  });
 };
 
 /**
@@ -41,9 +29,7 @@ const describeBatches = (batches, all) => {
  */
 const findUnacked = (sent, received) => {
   const acks = new Map();
-  /** @type {(ack: Message) => boolean} The star has no epochs, but ignores an ack past the end of its stream. */
-  const isValid = ({from, end, body}) => !isStar || sent.some(each => each.to === from && each.sent <= end && streamEndOf(each) >= body.ack);
-  for (const {from, body} of received.filter(isValid)) acks.set(`${from} ${body.peer}`, Math.max(body.ack ?? 0, acks.get(`${from} ${body.peer}`) ?? 0));
+  for (const {from, body} of received) acks.set(`${from} ${body.peer}`, Math.max(body.ack ?? 0, acks.get(`${from} ${body.peer}`) ?? 0));
   const unacked = sent.filter(each => each.payload.length).flatMap(({to, body}) =>
     payloadOf({values: body.values?.slice(Math.max(0, (acks.get(`${to} ${body.epoch}`) ?? 0) - body.offset))}));
   return [...new Set(unacked)];
@@ -52,20 +38,17 @@ const findUnacked = (sent, received) => {
 /** @type {(message: Message) => any[]} The sender's own items of the log protocol. */
 const logItemsOf = ({from, body}) => /** @type {any[]} */ (body.values ?? []).filter(item => item?.from === from && item.term !== undefined);
 
-/** @type {(message: Message) => boolean} An edited star may have other links or other fields. */
-const isSpokeDelta = ({from, to, body}) =>
-  (from === 0) !== (to === 0) && [body.offset, body.ack].every(Number.isInteger) && (DATA.program !== 'star' || Array.isArray(body.values));
-
 /** @type {() => NodeState[]} The state of each node at the time on screen. */
 const findNodeStates = () => {
-  const isKnown = hasHub && (!isStar || run.messages.every(isSpokeDelta));
+  // An edited star may have other links.
+  const isKnown = isHubcast || (isStar() && run.messages.every(({from, to, body}) => isSpokeDelta(from, to, body)));
   /** @type {NodeState[]} */
-  const states = allNodes().map(node => ({role: node === 0 && isKnown ? 'hub' : '', status: [], batch: []}));
+  const states = allNodes().map(node => ({role: node === 0 && isKnown ? 'hub' : '', status: [], batch: hasStreams() ? findUnsent(node) : []}));
   for (const node of allNodes().filter(node => isDownAt(node, t))) {
     const queued = run.messages.filter(each => each.to === node && isQueuedAt(each, t)).length;
     if (queued) states[node].status.push(`${plural(queued, 'message')} queued`);
   }
-  if (!isKnown) return states;
+  if (!isHubcast) return states;
   const messages = run.messages.filter(each => each.sent <= t);
   let leader = {node: 0, term: 0};
   for (const node of allNodes().filter(node => !isDownAt(node, t))) {
@@ -84,12 +67,11 @@ const findNodeStates = () => {
       if (append?.term > leader.term) leader = {node, term: append.term};
       continue;
     }
-    const [batches, unacked] = [findBatches(node, sent, received), findUnacked(sent, received)];
-    const waiting = new Set(batches.flatMap(each => each.items));
+    const [waiting, unacked] = [new Set(findBatch(node, sent, received)), findUnacked(sent, received)];
     // In the order in which the node holds them, whichever peer they wait for.
     const batch = [...new Set([...valuesAt(node, t).values.filter(value => waiting.has(value)), ...waiting])];
     states[node].batch = batch;
-    if (batch.length) states[node].status.push(describeBatches(batches, batch));
+    if (batch.length) states[node].status.push(`next batch: ${abbreviate(batch)}`);
     if (unacked.length) states[node].status.push(`awaits ack: ${abbreviate(unacked)}`);
   }
   if (run.workload === 'kafka' && !isDownAt(leader.node, t)) states[leader.node].role = [states[leader.node].role, 'leader'].filter(Boolean).join(', ');

@@ -2,7 +2,7 @@
 
 /**
  * @typedef {object} Message A message between nodes, or between a node and a service.
- * @property {number} id
+ * @property {number} id Its ID in the recording, or the negative of that for a copy.
  * @property {number} from
  * @property {number} to
  * @property {any} body
@@ -14,12 +14,16 @@
  * @property {number} end When it arrived or was dropped; `Infinity` until then.
  * @property {string} fate Empty, `arrived`, or why it was dropped: `loss`, `partition` or `down`.
  * @property {Message} [original] The last message on this link that had all of its content.
+ * @property {number} [lateBy] How much longer than the latency it takes, if the story has delayed it or it is a copy.
+ * @property {boolean} [isCopy] Whether the network made it, by duplicating another.
  *
  * @typedef {object} Sentence
  * @property {number} at
  * @property {string} words
  * @property {boolean} [isCaption] Whether it is a `say` of the story.
  * @property {Message} [message]
+ * @property {ClientRequest} [request]
+ * @property {string} [key] The `eventKey` of the event that it describes.
  *
  * @typedef {{t: number, values: any[]}} Snapshot
  */
@@ -85,7 +89,24 @@ class Run {
   topology;
   /** @type {Map<string, number>} When each link first carried a message. */
   used = new Map();
+  /** @type {any[]} The events so far. */
+  lines = [];
+  /** @type {Streams | undefined} Only the star and its ports have them. */
+  streams;
 }
+
+/** @type {(event: any) => number} */
+const timeOf = event => Math.round(event.t - run.zero * 1000) / 1000;
+/** @type {(event: any) => number} */
+const messageIdOf = ({id, copy}) => (copy ? -id : id);
+/** @type {(name: string, id: number) => string} Identifies an event of a message, such as its `send` or its `recv`. */
+const eventKey = (name, id) => `${name} ${id}`;
+/** @type {(message: Message) => number} When a message reaches the end of its link. */
+const dueOf = ({sent, lateBy = 0}) => sent + run.latency + lateBy;
+/** @type {(message: Message) => Message | undefined} */
+const copyOf = ({id, isCopy}) => (isCopy ? undefined : run.byId.get(-id));
+/** The messages that the nodes wrote, without the network's copies. */
+const sentMessages = () => run.messages.filter(each => !each.isCopy);
 
 const isCounter = () => run.workload.endsWith('counter');
 const isTxn = () => run.workload.startsWith('txn');
@@ -114,14 +135,14 @@ const isArmedAt = (id, time) => {
 /** @type {(message: Message) => boolean} */
 const isDropped = ({fate}) => fate !== '' && fate !== 'arrived';
 /** @type {(message: Message, time: number) => boolean} Whether it waits for a node that is down. */
-const isQueuedAt = ({to, sent, end}, time) => sent + run.latency <= time && end > time && isDownAt(to, time);
+const isQueuedAt = (message, time) => dueOf(message) <= time && message.end > time && isDownAt(message.to, time);
 /** @type {(message: Message) => boolean} Whether a user's node resent it in less than a round trip. */
 const isPremature = ({original, sent}) => !isHubcast && original !== undefined && sent - original.sent < 2 * run.latency;
 
 /** @type {(list: Sentence[]) => unknown} */
 const sortByTime = list => list.sort((a, b) => a.at - b.at);
-/** @type {(at: number, words: string, message?: Message) => unknown} Describes an event, unless the transcript does. */
-const tell = (at, words, message) => run.hasTranscript || run.sentences.push({at, words, message});
+/** @type {(at: number, words: string, subject?: Partial<Sentence>) => unknown} Describes an event, unless the transcript does. */
+const tell = (at, words, subject) => run.hasTranscript || run.sentences.push({at, words, ...subject});
 
 /** @type {(id: unknown) => unknown} A `msg_id` or `in_reply_to`. Many encoders write an absent one as null. */
 const idOf = id => id ?? undefined;
@@ -170,7 +191,20 @@ const addMessage = (at, id, from, to, body) => {
   const link = linkId(from, to);
   if (!run.used.has(link)) run.used.set(link, at);
   if (!run.firstByLabel.has(`${link} ${message.label}`)) run.firstByLabel.set(`${link} ${message.label}`, message);
-  tell(at, describeSending(message), message);
+  tell(at, describeSending(message), {message, key: eventKey('send', id)});
+};
+
+/** @type {(message: Message, event: any) => void} Applies the `delay` or `duplicate` that follows a message's `send`. */
+const addLateArrival = (message, {event, by, after}) => {
+  if (event === 'delay') message.lateBy = by / 1000;
+  else {
+    const copy = {...message, id: -message.id, isCopy: true, lateBy: after / 1000};
+    run.messages.push(copy);
+    run.byId.set(copy.id, copy);
+  }
+
+  const sentence = run.sentences.findLast(each => each.message === message);
+  if (sentence) sentence.words += describeMishap(message);
 };
 
 /** @type {(at: number, event: any) => boolean} Returns whether the message is part of the story. */
@@ -189,7 +223,7 @@ const addSend = (at, {id, message: {src, dest, body}}) => {
     return true;
   }
   if (run.isOver) return false;
-  if (to >= 0) return addRequest(at, Number(src.slice(1)), to, body);
+  if (to >= 0) return addRequest(at, id, Number(src.slice(1)), to, body);
   return from >= 0 && from !== SERVICE && addReply(at, Number(dest.slice(1)), from, body);
 };
 
@@ -213,15 +247,16 @@ const isSentAtInit = ({id, message}) => run.zero === Infinity && !story.isWarm &
 /** @type {(lines: any[]) => void} */
 const addLines = lines => {
   for (const event of lines) {
+    run.lines.push(event);
     if (event.event === 'unpolled') run.isInferred = true;
     // Only the first one is sure to come from the testbed.
     if (!run.topology && run.workload === 'broadcast' && event.message?.body.type === 'topology' && event.message.src.startsWith('c'))
       run.topology = linksOf(event.message.body.topology);
     if (event.event === 'begin') run.zero = event.t / 1000;
-    const at = isSentAtInit(event) ? 0 : Math.round(event.t - run.zero * 1000) / 1000;
+    const at = isSentAtInit(event) ? 0 : timeOf(event);
     // A warm cluster gets its first values before the story begins.
     if (!(at >= 0) && event.event !== 'values') continue;
-    const known = run.byId.get(event.id);
+    const known = run.byId.get(messageIdOf(event));
     switch (event.event) {
       case 'send':
         if (!addSend(at, event)) continue;
@@ -230,12 +265,15 @@ const addLines = lines => {
         if (!known) continue;
         [known.end, known.fate, run.lastInput[known.to]] = [at, 'arrived', at];
         inferValues(at, known.to, known.body);
-        if (Math.max(known.from, known.to) < SERVICE) tell(at, describeArrival(known), known);
+        if (Math.max(known.from, known.to) < SERVICE) tell(at, describeArrival(known), {message: known, key: eventKey('recv', known.id)});
         break;
       case 'drop':
         if (!known) continue;
         [known.end, known.fate] = [at, event.why];
-        tell(at, describeDrop(known), known);
+        tell(at, describeDrop(known), {message: known});
+        break;
+      case 'delay': case 'duplicate':
+        if (known) addLateArrival(known, event);
         break;
       case 'values': addSnapshot(at, event); break;
       case 'cut': run.cuts.push({t: at, pairs: event.src_dest.map(String)}); break;
@@ -252,6 +290,7 @@ const addLines = lines => {
     }
     run.end = Math.max(run.end, at);
   }
+  if (lines.length) run.streams = deriveStreams(run.lines);
 };
 
 /** @type {(hasTranscript?: boolean) => void} Starts an empty run of the current story. */
@@ -262,6 +301,9 @@ const resetRun = (hasTranscript = false) => {
   shownEvent = null;
 };
 
+/** @type {Record<string, string>} What the transcript's marks say has happened to a message or a request. */
+const EVENT_OF_MARK = {'@': 'send', o: 'send', '*': 'recv', x: 'drop', '~': 'queue'};
+
 /** @type {(recording: Recording) => void} Replaces the run with a complete recording. */
 const loadRun = ({lines, sentences}) => {
   resetRun(sentences.length > 0);
@@ -269,9 +311,14 @@ const loadRun = ({lines, sentences}) => {
   addLines(lines);
   /** @type {Map<string, Sentence>} Decisions to send, by time and link. The message replaces its decision. */
   const decisions = new Map();
-  for (const {at, mark, message: index, words} of sentences) {
-    const message = index === null ? undefined : run.messages[index];
-    const sentence = {at: at / 1000, message, isCaption: mark === ' ', words};
+  const [sent, untold] = [sentMessages(), [...run.requests]];
+  for (const {at, mark, message: index, isCopy, words} of sentences) {
+    const first = index === null ? undefined : sent[index];
+    const message = first && isCopy ? copyOf(first) : first;
+    const request = mark === '@' && untold[0]?.t === at / 1000 ? untold.shift() : undefined;
+    const subject = message ?? request;
+    const sentence = {at: at / 1000, message, request, key: subject && eventKey(EVENT_OF_MARK[mark], subject.id), isCaption: mark === ' ', words};
+
     const decided = message ? null : words.match(DECISION_TO_SEND);
     if (decided) decisions.set([at, decided[1], decided[2]].join(), sentence);
     if (message) {

@@ -1,12 +1,14 @@
 // The timeline: the messages around the time on screen, with one lane for each node.
 
 const MAX_LINES = 300;
-/** The width of the lanes' names. Unit: pixels. */
+/** The width of the lanes' names, in pixels. */
 const GUTTER = 34;
+/** Long enough to show a drop together with its retransmission, which takes a second or two. */
+const MIN_SPAN = 4000;
 
 /** The timeline's first moment, its duration, and the width that this takes. */
 const timeWindow = () => {
-  const span = 14 * run.latency;
+  const span = Math.max(MIN_SPAN, 14 * run.latency);
   return {start: Math.max(0, t - span * 0.75), span, width: Math.max(100, $('lanes').clientWidth - GUTTER - 12)};
 };
 
@@ -23,16 +25,17 @@ const drawTimeline = () => {
   const path = (kind, d) => draw('path', {class: kind, d});
   const parts = lanes.map(node => path(isDownAt(node, t) ? 'lane down' : 'lane', `M${GUTTER} ${y(node)}H${right}`));
 
-  const visible = run.messages.filter(each => each.sent <= t && each.sent + run.latency >= start).slice(-MAX_LINES);
+  const visible = run.messages.filter(each => each.sent <= t && dueOf(each) >= start).slice(-MAX_LINES);
   for (const message of visible) {
     const {from, to, sent, end, fate} = message;
-    const duration = Math.max(1, fate === 'arrived' ? Math.min(end - sent, run.latency) : run.latency);
+    const duration = Math.max(1, Math.min(fate === 'arrived' ? end : Infinity, dueOf(message)) - sent);
     const share = Math.min(1, (t - sent) / duration);
     const tip = `${x(sent + duration * share)} ${y(from) + (y(to) - y(from)) * share}`;
     const isLost = isDropped(message) && end <= t;
     parts.push(path(isLost ? 'lost dashed' : colourOf(message), `M${x(sent)} ${y(from)}L${tip}`));
     // The cross is on the lane of the node that missed the message.
     if (isLost && share === 1) parts.push(path('lost cross', `M${tip}m-4 -4l8 8m0 -8l-8 8`));
+    if (tagOf(message) && share === 1 && gap >= 18) parts.push(draw('text', {class: 'tag', x: x(sent + duration) + 6, y: y(to)}, tagOf(message)));
   }
   for (const {t: at, node} of run.requests) if (at >= start && at <= t) parts.push(draw('circle', {r: 4.5, cx: x(at), cy: y(node)}));
   parts.push(path('now', `M${x(t)} 0V${bottom}`));

@@ -16,7 +16,7 @@ const describeAttempts = (messages, node, what) => {
 
 /** The faults that keep values from spreading at the time on screen, each as a sentence. */
 const describeFaults = () => allNodes().flatMap(node => {
-  const name = node === 0 && hasHub ? 'The hub, n0,' : `n${node}`;
+  const name = node === 0 && hasHub() ? 'The hub, n0,' : `n${node}`;
   if (isDownAt(node, t)) return [`${name} has been down since ${seconds(lastKill(node, t))}.`];
   return isCutOff(node, t) ? [`${name} is cut off.`] : [];
 }).slice(0, 4);
@@ -37,7 +37,7 @@ const explainValue = value => {
   for (const node of missing) {
     const killed = lastKill(node, t);
     const wasLost = (firstHad(node, value) ?? Infinity) <= killed;
-    const attempts = run.messages.filter(each => each.to === node && each.sent <= t && each.payload.includes(value) && (!wasLost || each.end > killed));
+    const attempts = sentMessages().filter(each => each.to === node && each.sent <= t && each.payload.includes(value) && (!wasLost || each.end > killed));
     if (wasLost) reasons.push(`n${node} lost it when it was killed at ${seconds(killed)}.`);
     if (attempts.length) reasons.push(describeAttempts(attempts, node, 'it'));
     else if (!wasLost) unsent.push(`n${node}`);
@@ -51,7 +51,7 @@ const explainValue = value => {
 /** @type {(node: number) => string} */
 const explainSum = node => {
   const since = run.requests.findLast(each => each.kind === 'add' && each.confirmed <= t)?.t ?? 0;
-  const attempts = run.messages.filter(each => each.to === node && each.sent >= since && each.sent <= t && each.payload.length);
+  const attempts = sentMessages().filter(each => each.to === node && each.sent >= since && each.sent <= t && each.payload.length);
   const killed = lastKill(node, t) < 0 ? '' : ` It was killed at ${seconds(lastKill(node, t))}.`;
   return [`n${node} has ${valuesAt(node, t).values[0] ?? 0} instead of ${expectedSum()}.${killed}`, ...describeFaults(),
     `The last increment was at ${seconds(since)}.`, describeAttempts(attempts, node, 'an update')].join(' ');
@@ -92,15 +92,14 @@ const showDetails = (title, text, message) => {
   setText($('subject'), title);
   setText($('answer'), text);
   setText($('wire'), message ? JSON.stringify({src: nameOf(message.from), dest: nameOf(message.to), body: message.body}, null, 1).replace(/\n */g, ' ') : '');
-  $('drop').hidden = !message || !canDrop(message) || message.sent > t || message.end <= t;
-  setText($('drop'), DATA.isLive ? 'Drop it and replay from the start' : 'Drop this message');
-  $('drop').onclick = () => message && drop(message);
+  $('mishaps').hidden = !message || !canDisturb(message) || message.sent > t || message.end <= t;
+  for (const [id, action] of Object.entries({drop, delay, duplicate})) $(id).onclick = () => message && action(message);
   $('details').hidden = false;
   $('details').scrollIntoView({block: 'nearest'});
 };
 
 /** @type {(message: Message) => void} */
-const inspect = message => showDetails(`Message sent at ${seconds(message.sent)}`, describeSending(message), message);
+const inspect = message => showDetails(`Message sent at ${seconds(message.sent)}`, describeSending(message) + describeMishap(message), message);
 
 /** @type {(item: string) => Promise<void>} */
 const showWhy = async item => {

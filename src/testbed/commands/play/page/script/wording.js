@@ -106,12 +106,28 @@ const describeSending = message => {
   if (!original || !isPremature(message)) return sentence;
   return `${sentence}${message.numbers && ','} after ${Math.round(sent - original.sent)} ms, before a reply could arrive: a round trip takes ${2 * run.latency} ms here`;
 };
+/** @type {(message: Message) => string} What the story does to a message, to follow the sentence about its sending. */
+const describeMishap = message => {
+  if (message.isCopy) return `; this is the network's copy, ${message.lateBy} ms behind`;
+  if (message.lateBy !== undefined) return `; the network delays it by ${message.lateBy} ms`;
+  if (copyOf(message)) return '; the network duplicates it';
+  return message.fate === 'loss' ? '; the network drops it' : '';
+};
+/** @type {(message: Message) => string} What sets a message apart in a picture, other than its colour. */
+const tagOf = ({isCopy, lateBy, original}) => [original && '\u21bb', isCopy ? 'copy' : lateBy !== undefined && 'late'].filter(Boolean).join(' ');
 /** @type {(message: Message) => string} */
-const describeArrival = message => withNumbers(`${nameOf(message.to)} receives ${message.phrase} from ${nameOf(message.from)}`, message);
+const nameMessage = ({from, label, isCopy, lateBy}) =>
+  (isCopy ? `the copy of ${nameOf(from)}'s message (${label})` : `${nameOf(from)}'s ${lateBy === undefined ? '' : 'late '}message (${label})`);
+/** @type {(message: Message) => string} */
+const describeArrival = message => {
+  const {from, to, phrase, isCopy, lateBy} = message;
+  const lateness = isCopy || lateBy === undefined ? '' : `, ${lateBy} ms late`;
+  return withNumbers(`${nameOf(to)} receives ${isCopy ? 'a copy of ' : ''}${phrase} from ${nameOf(from)}${lateness}`, message);
+};
 /** @type {(message: Message) => string} */
 const describeDropReason = ({to, fate}) => (fate === 'loss' ? 'the network dropped it' : fate === 'down' ? `${nameOf(to)} was down` : 'the link was cut');
 /** @type {(message: Message) => string} */
-const describeDrop = message => `${nameOf(message.from)}'s message (${message.label}) never reaches ${nameOf(message.to)}: ${describeDropReason(message)}`;
+const describeDrop = message => `${nameMessage(message)} never reaches ${nameOf(message.to)}: ${describeDropReason(message)}`;
 
 /** A line of the transcript that gives the reason for the next message between two nodes. */
 const DECISION_TO_SEND = /^n(\d+) (?:sends|probes|retransmits .*? to|reports a gap to) n(\d+)/;
@@ -124,7 +140,7 @@ const rewordTranscript = (message, mark, words) => {
   // The transcript gives the node's reason in parentheses. For the log, they name a relayed item's receiver.
   const reason = run.workload === 'kafka' ? '' : words.match(/ \(.*\)(; next probe.*)?|: offset .*/)?.[0] ?? '';
   if (mark === 'x') return describeDrop(message);
-  if (mark === '~') return `${nameOf(message.to)} is down, so ${nameOf(message.from)}'s message (${message.label}) is queued`;
+  if (mark === '~') return `${nameOf(message.to)} is down, so ${nameMessage(message)} is queued`;
   if (mark !== 'o') return describeArrival(message) + reason;
-  return describeSending(message) + reason + (message.fate === 'loss' ? '; the network drops it' : '');
+  return describeSending(message) + reason + describeMishap(message);
 };

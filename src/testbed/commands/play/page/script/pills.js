@@ -1,0 +1,152 @@
+// Draws the messages in flight, each as a pill on its link.
+
+/**
+ * @typedef {{text: string, note: string}} PillLabel The text in a pill, and under it.
+ * @typedef {{x: number, y: number, halfWidth: number, halfHeight: number}} Box
+ * @typedef {PillLabel & Box & {key: string, kind: string, opacity: number, message?: Message}} Pill
+ */
+
+/** @type {Map<string, SVGElement>} A message keeps its element while it moves, so that it can be hovered and focused. */
+const pills = new Map();
+const pillScale = () => Math.max(0.6, nodeScale());
+/** @type {(text: string) => number} */
+const pillWidth = text => 14 + 8.2 * text.length;
+const NOTE_HEIGHT = 18;
+
+/** @type {(label: PillLabel) => {halfWidth: number, halfHeight: number}} The room for a pill and its note, with a margin. */
+const measurePill = ({text, note}) => ({
+  halfWidth: (pillScale() * (4 + Math.max(pillWidth(text), 7 * note.length))) / 2,
+  halfHeight: (pillScale() * (26 + (note ? NOTE_HEIGHT : 0))) / 2,
+});
+
+/** @type {(pill: Pill) => void} */
+const drawPill = ({key, kind, text, note, x, y, opacity, message}) => {
+  let pill = pills.get(key);
+  if (!pill || pill.dataset.look !== kind + text + note) {
+    const width = pillWidth(text);
+    pill?.remove();
+    pill = draw('g', {class: kind, id: `message-${key}`, 'data-id': key, 'data-look': kind + text + note},
+      draw('rect', {class: 'hit', x: -width / 2 - 9, y: -21, width: width + 18, height: 42}),
+      draw('rect', {class: 'pill', x: -width / 2, y: -11, width, height: 22, rx: 11}), draw('text', {y: 5}, text));
+    if (note) pill.append(draw('text', {class: 'numbers', y: 26}, note));
+    if (message) makeButton(pill, describeSending(message) + describeMishap(message), null);
+    pills.set(key, pill);
+    $('messages').append(pill);
+  }
+  pill.setAttribute('transform', `translate(${x} ${y}) scale(${pillScale()}) translate(0 ${note ? -NOTE_HEIGHT / 2 : 0})`);
+  pill.setAttribute('opacity', String(opacity));
+};
+
+/** @type {(message: Message) => string} The class that gives a message its colour. */
+const colourOf = ({original, payload}) => (original ? 'again' : payload.length ? 'value' : 'plain');
+
+/** In a larger cluster, offsets and acks under the pills would cover each other. */
+const MAX_NODES_WITH_NOTES = 7;
+
+/** @type {(message: Message, isLost: boolean) => PillLabel} */
+const labelPill = (message, isLost) => {
+  const {label, numbers} = message;
+  const content = label === 'ack' ? clip(numbers || label, 24) : label;
+  const hasNote = label !== 'ack' && run.nodes <= MAX_NODES_WITH_NOTES;
+  return {text: [isLost && '\u2715', tagOf(message), content].filter(Boolean).join(' '), note: hasNote ? clip(numbers, 24) : ''};
+};
+
+/** @type {(a: Box, b: Box) => boolean} */
+const overlaps = (a, b) => Math.abs(a.x - b.x) < a.halfWidth + b.halfWidth && Math.abs(a.y - b.y) < a.halfHeight + b.halfHeight;
+/** @type {(box: Box, node: number) => boolean} */
+const coversNode = ({x, y, halfWidth, halfHeight}, node) => {
+  const [nodeX, nodeY] = place(node);
+  const gaps = [Math.abs(x - nodeX) - halfWidth, Math.abs(y - nodeY) - halfHeight];
+  return Math.hypot(...gaps.map(gap => Math.max(0, gap))) < 58 * nodeScale();
+};
+
+/** The places along a link that a pill tries, from 0 to 1. */
+const SHARES = Array.from({length: 51}, (_, step) => step / 50);
+
+/**
+ * Where a message is after this much of its way, from 0 to 1. It makes room for the `others` by
+ * moving along its link, and leaves the link only if that is full.
+ * @type {(message: Message, label: PillLabel, progress: number, others: Box[]) => Box}
+ */
+const findRoom = ({from, to}, label, progress, others) => {
+  const [[x1, y1], [bendX, bendY], [x2, y2]] = [place(from), bendOf(from, to), place(to)];
+  const [length, size] = [Math.hypot(x2 - x1, y2 - y1) || 1, measurePill(label)];
+  /** @type {(share: number, aside?: number) => Box} Messages keep to the right. */
+  const boxAt = (share, aside = 6) => {
+    /** @type {(start: number, bend: number, finish: number) => number} */
+    const along = (start, bend, finish) => (1 - share) ** 2 * start + 2 * share * (1 - share) * bend + share ** 2 * finish;
+    return {...size, x: along(x1, bendX, x2) + (aside * (y1 - y2)) / length, y: along(y1, bendY, y2) + (aside * (x2 - x1)) / length};
+  };
+  /** @type {(box: Box) => boolean} */
+  const isBetweenNodes = box => !coversNode(box, from) && !coversNode(box, to);
+
+  const way = SHARES.filter(share => isBetweenNodes(boxAt(share)));
+  const [first, last] = [way[0] ?? 0.5, way.at(-1) ?? 0.5];
+  const wanted = first + (last - first) * progress;
+  const nearest = [wanted, ...way].sort((a, b) => Math.abs(a - wanted) - Math.abs(b - wanted));
+  for (const aside of [6, 30, 54]) {
+    const room = nearest.map(share => boxAt(share, aside)).find(box => isBetweenNodes(box) && !others.some(other => overlaps(box, other)));
+    if (room) return room;
+  }
+  return boxAt(wanted);
+};
+
+/** @type {(message: Message) => number} How far along its way a message stops. */
+const stopOf = message => {
+  const {fate, sent, end} = message;
+  if (fate !== 'loss') return fate === 'partition' ? 0.5 : 1;
+  return end > sent ? (end - sent) / run.latency : (dropPoints.get(dropKey(message)) ?? 0.35);
+};
+
+/** @type {(message: Message, others: Pill[]) => Pill | undefined} */
+const placeMessage = (message, others) => {
+  const {id, sent, end, fate, lateBy = 0} = message;
+  // The step about a message shows it, even if that step ends its way.
+  const isSubject = shownEvent !== null && run.sentences[shownEvent]?.message === message;
+  const isGone = end < t - run.latency || (fate === 'arrived' && hasHappened(end, eventKey('recv', id))) || isQueuedAt(message, t);
+  if (!hasHappened(sent, eventKey('send', id)) || (isGone && !isSubject)) return undefined;
+
+  // A late message waits halfway, which is also where a copy appears.
+  const progress = Math.max(Math.min(0.5, (t - sent) / run.latency), (t - sent - lateBy) / run.latency);
+  if (message.isCopy && progress < 0.5) return undefined;
+
+  // A dropped message falls and fades.
+  const stop = stopOf(message);
+  const isLost = isDropped(message) && (end <= t || progress > stop);
+  const fall = isLost && !isSubject ? Math.max(0, progress - stop) / 0.35 : 0;
+  if (fall > 1) return undefined;
+
+  const label = labelPill(message, isLost);
+  // A central hub's links are too short for a waiting message's note beside another message.
+  if (lateBy && progress === 0.5 && isHubCentred()) label.note = '';
+  const box = findRoom(message, label, Math.min(progress, stop), others);
+  const kind = `message ${isLost ? 'lost' : colourOf(message)}${fall ? ' falling' : ''}`;
+  return {...label, ...box, key: String(id), kind, y: box.y + 30 * fall, opacity: 1 - fall, message};
+};
+
+/** @type {(request: ClientRequest) => Pill[]} A client's request fades beside its node. */
+const placeRequest = ({id, t: at, node, value}) => {
+  const age = (t - at) / (run.latency * 0.35);
+  if (age > 1 || !hasHappened(at, eventKey('send', id))) return [];
+
+  const label = {text: clip(String(value), 24), note: 'client'};
+  const [[x, y], size] = [place(node), measurePill(label)];
+  return [{...label, ...size, key: `client-${id}`, kind: 'client', x: x + (x < -1 ? -1 : 1) * 70 * nodeScale(), y, opacity: 1 - age * 0.5}];
+};
+
+const drawMessages = () => {
+  const shown = run.requests.flatMap(placeRequest);
+  // Late messages are placed last, so that they make way for those that overtake them.
+  for (const message of [...run.messages].sort((a, b) => (a.lateBy ?? 0) - (b.lateBy ?? 0))) {
+    const pill = placeMessage(message, shown);
+    if (pill) shown.push(pill);
+  }
+  shown.forEach(drawPill);
+
+  const keys = new Set(shown.map(each => each.key));
+  for (const [key, pill] of pills)
+    if (!keys.has(key)) {
+      pill.remove();
+      pills.delete(key);
+    }
+};

@@ -1,0 +1,71 @@
+// Draws the star's streams: a row of cells for each direction of a link.
+
+/** A longer stream is folded. */
+const MAX_CELLS = 6;
+/** In a larger cluster, only one link is shown. */
+const MAX_NODES_WITH_ALL_STREAMS = 3;
+
+/**
+ * The offsets at which a row's cells begin, and the one at which it ends. The oldest values share a
+ * cell first, but never across a change of state or the receiver's mark.
+ * @type {(link: Link, received: number) => number[]}
+ */
+const findCellEdges = ({acked, sent, length}, received) => {
+  const edges = new Set([0, acked, sent, length, received]);
+  for (let offset = length; offset > 0 && edges.size <= MAX_CELLS; offset--) edges.add(offset);
+  return [...edges].sort((a, b) => a - b);
+};
+
+/** @type {(link: Link, start: number, end: number) => HTMLElement} */
+const drawCell = ({values, acked, sent, length}, start, end) => {
+  const offsets = end - start > 1 ? `${start}\u2013${end - 1}` : String(start);
+  // The receiver may have counted values that the sender forgot when it was killed.
+  if (start >= length) return html('div', {class: 'cell'}, html('small', {}, offsets));
+
+  const state = start < acked ? 'acked' : start < sent ? 'sent' : 'batch';
+  const box = html('b', {title: abbreviate(values.slice(start, end))}, end - start > 1 ? '\u2026' : asText(values[start]));
+  return html('div', {class: `cell ${state}`}, html('small', {}, offsets), box, html('small', {}, state));
+};
+
+/** @type {(words: string, since?: number) => HTMLElement} An empty line if nothing waits. */
+const drawWait = (words, since) => html('div', {class: 'wait'}, since === undefined ? '' : `${words} for ${Math.round(t - since)} ms`);
+
+/** @type {(node: number, counts: string) => HTMLElement} */
+const drawCounts = (node, counts) => html('div', {}, html('b', {}, `n${node}: `), isDownAt(node, t) ? 'down' : counts);
+
+/** @type {(from: number, to: number) => HTMLElement} */
+const drawStream = (from, to) => {
+  const [sender, receiver] = [findLink(from, to), findLink(to, from)];
+  const edges = findCellEdges(sender, receiver.received);
+  const cells = edges.slice(1).map((end, index) => drawCell(sender, edges[index], end));
+  const mark = html('div', {class: 'mark'}, html('span', {}, `\u25b2 n${to}`));
+  if (!isDownAt(to, t)) cells.splice(edges.indexOf(receiver.received), 0, mark);
+
+  const facts = html('div', {class: 'facts'},
+    drawCounts(from, `acked ${sender.acked}, sent ${sender.sent}, unacked ${sender.length - sender.acked}`),
+    drawWait('unsent', sender.unsentSince),
+    drawWait('no ack', sender.unackedSince),
+    drawCounts(to, `received ${receiver.received}`),
+    drawWait('ack owed', receiver.owedSince));
+  return html('div', {class: 'stream', id: `stream-${from}-${to}`}, html('b', {}, `n${from} \u2192 n${to}`), html('div', {class: 'cells'}, ...cells), facts);
+};
+
+/** @type {() => number[]} The leaves whose links are shown: all, the user's pick, or the last one that a step was about. */
+const findShownLeaves = () => {
+  if (run.nodes <= MAX_NODES_WITH_ALL_STREAMS) return neighboursOf(0);
+  const leaves = run.sentences.slice(0, currentEvent() + 1).map(({message, request}) => request?.node || message?.from || message?.to);
+  return [linkMenu.selectedIndex || (leaves.findLast(leaf => leaf && leaf < run.nodes) ?? 1)];
+};
+
+const drawStreams = () => {
+  if (!isStar()) return;
+  // The menu's nth entry is the link to the nth leaf.
+  if (linkMenu.length !== run.nodes)
+    linkMenu.replaceChildren(new Option('of the current step'), ...neighboursOf(0).map(leaf => new Option(`between n0 and n${leaf}`)));
+  $('linklabel').hidden = run.nodes <= MAX_NODES_WITH_ALL_STREAMS || !hasStreams();
+
+  const {at = 0, reason} = run.streams?.contradiction ?? {};
+  setText($('nostreams'), hasStreams() ? '' : `No streams are shown from ${seconds(at)} on, because they follow from the star's rules. ${reason}.`);
+  const leaves = hasStreams() ? findShownLeaves() : [];
+  $('rows').replaceChildren(...leaves.flatMap(leaf => [drawStream(0, leaf), drawStream(leaf, 0)]));
+};

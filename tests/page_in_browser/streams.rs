@@ -1,0 +1,173 @@
+//! Checks the drawn streams against the `Link`s inside the star.
+
+use std::fs;
+use std::process::Command;
+
+use crate::page::{DIR, Page};
+use crate::processes::{quote, root, run_command};
+use crate::random::Random;
+use crate::test_size::full_or_reduced;
+
+pub const TOUR: &str = include_str!("../../src/lesson/stories/tour.story");
+
+/// The last line of a turn.
+const END_OF_TURN: &str = "star.postpone_retransmissions(now.elapsed());";
+
+/// Logs each link as JSON, with the time for which each of its timers has run, in microseconds.
+const LOG_LINKS: &str = r#"
+for link in &star.links {
+    let wait = |timer: Option<Instant>, limit: Duration| {
+        timer.map_or("null".into(), |at| (now + limit - at).as_micros().to_string())
+    };
+    eprintln!(
+        "[{}, {}, {}, {}, {}, {}, {}, {}, {}, {}]",
+        std::time::UNIX_EPOCH.elapsed().unwrap().as_micros(),
+        &star.id[1..], &link.neighbour[1..],
+        link.acked, link.sent, link.received, message::list(&link.unacked),
+        wait(link.flush_at, BATCH_TIME), wait(link.retransmit_at, RETRANSMIT_AFTER), wait(link.ack_at, ACK_DELAY),
+    );
+}"#;
+
+/// Lists the differences between the `logs` and the page. Of a node's turns at one instant, the page
+/// shows the last, unless a kill at that instant has erased it.
+const DIFFERENCES: &str = r"
+const turns = new Map(logs.map(log => [log.slice(0, 3).join(), log]));
+nonEmpty([...turns.values()]).flatMap(([clock, node, peer, acked, sent, received, unacked, ...waits]) => {
+  goTo(timeOf({t: run.lines[0].t + clock - 1000 * Date.UTC(2026, 0)}));
+  if (t < 0 || lastKill(node, t) === t) return [];
+  $('linkmenu').selectedIndex = node + peer;
+  drawStreams();
+
+  const [ours, theirs] = [$(`stream-${node}-${peer}`), $(`stream-${peer}-${node}`)];
+  if (!ours) return [$('nostreams').textContent];
+  const read = (row, words) => Number(row.querySelector('.facts').textContent.match(`${words} (\\d+)`)?.[1]);
+  const lastOffset = cell => Number(cell?.firstChild.textContent.match(/\d+$/)[0] ?? -1);
+  const cells = [...ours.querySelectorAll('.cell:has(b)')];
+  const open = cells.filter(cell => !cell.matches('.acked') && /\d/.test(cell.children[1].textContent));
+
+  const shown = JSON.stringify([
+    read(ours, ': acked'), read(ours, 'sent'), read(theirs, 'received'), read(ours, 'unacked'),
+    read(ours, 'unsent for'), read(ours, 'no ack for'), read(theirs, 'ack owed for'),
+    lastOffset(theirs.querySelector('.mark').previousSibling) + 1, lastOffset(cells.at(-1)) + 1,
+    cells.map(cell => cell.lastChild.textContent), open.map(cell => Number(cell.children[1].textContent)),
+  ]);
+  const logged = JSON.stringify([
+    acked, sent, received, unacked.length, ...waits.map(wait => wait && Math.round(wait / 1000)),
+    received, acked + unacked.length,
+    cells.map(lastOffset).map(offset => (offset < acked ? 'acked' : offset < sent ? 'sent' : 'batch')),
+    open.map(cell => unacked[lastOffset(cell) - acked]),
+  ]);
+  return shown === logged ? [] : [`n${node} to n${peer} at ${t} ms: shows ${shown}, logs ${logged}`];
+}).slice(0, 3)";
+
+/// Writes a copy of the star with one replacement, and returns its quoted path.
+fn edit_star(name: &str, from: &str, to: &str) -> String {
+    let dir = format!("{DIR}/{name}");
+    fs::create_dir_all(&dir).unwrap();
+    let mut copy = Command::new("cp");
+    run_command(0, copy.arg("-R").arg(root().join("src/star")).arg(&dir));
+
+    let source = include_str!("../../src/star.rs");
+    assert!(source.contains(from), "the star should contain {from}");
+    fs::write(format!("{dir}/star.rs"), source.replace(from, to)).unwrap();
+    quote(format!("{dir}/star.rs"))
+}
+
+/// Opens the report of a story, which runs in the directory `name`.
+pub fn open_story(page: &mut Page, name: &str, story: &str, program: &str) {
+    let path = format!("{DIR}/{name}.story");
+    fs::write(&path, story).unwrap();
+    page.open(name, &format!("trace {} --bin {program}", quote(path)));
+}
+
+/// A story with every kind of fault. Its times are round, so that many events coincide.
+fn draw_story(seed: u64, nodes: usize) -> String {
+    let mut random = Random::new(seed);
+    let warm = if random.chance(25) { "warm" } else { "" };
+    let mut story = format!("nodes {nodes}\n{warm}\n");
+
+    let (mut at, mut is_cut, mut down) = (0, false, None);
+    for _ in 0..70 {
+        at += [0, 0, 90, 100, 100, 190, 400, 1000][random.below(8)];
+        let (node, leaf) = (random.below(nodes), 1 + random.below(nodes - 1));
+        let link = &[format!("n0 n{leaf}"), format!("n{leaf} n0")][random.below(2)];
+        let late = [100, 190, 1000, 1400, 3000][random.below(5)];
+
+        let event = match random.below(14) {
+            0 => format!("lose {link}"),
+            1 | 2 => format!("delay {link} by {late}"),
+            3 | 4 => format!("duplicate {link} after {late}"),
+            5 | 6 if down.is_some() => format!("start n{}", down.take().unwrap()),
+            5 => format!("kill n{}", down.insert(node)),
+            7 | 8 if is_cut => "heal".into(),
+            7 => format!("cut {link}"),
+            _ => format!("broadcast n{node} {}", 11 + random.below(89)),
+        };
+        is_cut ^= event == "heal" || event.starts_with("cut");
+        story += &format!("{at} {event}\n");
+    }
+    story
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_streams_match_the_stars_links_after_every_turn() {
+    let page = &mut Page::start();
+    let star = edit_star("links", END_OF_TURN, &format!("{END_OF_TURN}{LOG_LINKS}"));
+
+    let random = (0..full_or_reduced(100, 8)).map(|seed| {
+        let nodes = 2 + seed as usize % 4;
+        (format!("seed {seed}"), nodes, draw_story(seed, nodes))
+    });
+    for (name, nodes, story) in random.chain([("the tour".into(), 3, TOUR.into())]) {
+        open_story(page, "links", &story, &star);
+        let path = |node| format!("{DIR}/links/target/runs/trace/node-logs/n{node}.log");
+        let logs = (0..nodes).map(|node| fs::read_to_string(path(node)).unwrap());
+        let logs = String::from_iter(logs).replace('\n', ",");
+        page.check_none(&name, &format!("const logs = [{logs}]; {DIFFERENCES}"));
+    }
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_streams_end_at_the_first_delta_that_contradicts_them() {
+    let page = &mut Page::start();
+    let story = "nodes 3\n100 broadcast n1 11\n2000 broadcast n1 12\n2500 end\n";
+    for (from, to, end) in [
+        (r#""offset", &link.acked"#, r#""offset", &0"#, 2000),
+        (r#""ack", &link.received"#, r#""ack", &0"#, 1200),
+        ("link.neighbour != sender", "!sender.is_empty()", 390),
+        ("{ &nodes[..1] }", "{ &nodes[2..] }", 100),
+    ] {
+        open_story(page, "edited", story, &edit_star("edited", from, to));
+        page.check(
+            &format!("with {to}, a reason replaces the streams at {end} ms"),
+            &format!(
+                "const shown = [{end} - 1, {end}].map(at => {{
+                   goTo(at); drawAll();
+                   return [all('.stream').length, $('nostreams').checkVisibility()];
+                 }});
+                 shown.join() === '4,false,0,true' || [shown, run.streams.contradiction]"
+            ),
+        );
+    }
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_port_keeps_its_streams_when_a_delivery_crosses_a_send() {
+    let page = &mut Page::start();
+    let send = r#"send(me, name, type="delta", "#;
+    let slow_send = format!("select([], [], [], 0.08); {send}");
+    let port = crate::star::edit("slow-sender", "src/star.py", send, &slow_send);
+
+    let story = "nodes 2\n0 broadcast n1 11\n40 broadcast n1 12\n2500 end\n";
+    open_story(page, "slow-sender", story, &port);
+    page.check(
+        "both values end up acknowledged",
+        "goTo(run.end); drawAll(); all('#stream-1-0 .acked').length === 2 || $('streams').innerText",
+    );
+    page.finish();
+}
