@@ -476,7 +476,9 @@ impl Picture {
         let (tenths_of_way, y) = if is_early {
             (3, start_y + LATENCY_HEIGHT / 3)
         } else {
-            (8, start_y + (self.row(at) - start_y) * 8 / 10)
+            // A late message spans many rows, and its cross must stay beside the last one.
+            let last_hop = (self.row(at) - start_y).min(2 * LATENCY_HEIGHT);
+            (8, self.row(at) - last_hop + last_hop * 8 / 10)
         };
         let x = (start_x * (10 - tenths_of_way) + self.lane(message.dest) * tenths_of_way) / 10;
 

@@ -64,7 +64,7 @@ const addRequest = (at, id, client, node, body) => {
   if (isWhyRead) return false;
   if (!words) return true;
 
-  run.lastInput[node] = at;
+  run.lastInput[node] = {t: at, key: eventKey('send', id)};
   const request = {id, t: at, node, value, kind: body.type, delta: body.type === 'add' ? body.delta : 0, txn: body.type === 'txn' ? body.txn : [], confirmed: Infinity};
   run.requests.push(request);
   inferValues(at, node, body);
@@ -83,7 +83,7 @@ const inferValues = (at, node, body) => {
   const numbers = new Set(content.match(/(?<!\w)-?\d+/g)?.map(Number));
   const known = valuesAt(node, at).values;
   const added = run.requests.filter(each => isValueRequest(each) && numbers.has(each.value) && !known.includes(each.value));
-  if (added.length) run.values[node].push({t: at, values: [...new Set([...known, ...added.map(each => each.value)])]});
+  if (added.length) run.values[node].push({...run.lastInput[node], values: [...new Set([...known, ...added.map(each => each.value)])]});
 };
 
 /** @type {(at: number, node: number, request: ClientRequest, body: any) => void} */

@@ -1,9 +1,12 @@
 // Draws the state of the nodes and links.
 
+/** @type {(node: number) => Snapshot} */
+const valuesAtStep = node => run.values[node].findLast(each => hasHappened(each.t, each.key ?? '')) ?? run.values[node][0];
+
 /** @type {(node: number) => string[]} The three lines of text inside a node. */
 const contentsOf = node => {
   if (isDownAt(node, t)) return ['down', '', ''];
-  const {values} = valuesAt(node, t);
+  const {values} = valuesAtStep(node);
   if (isCounter()) return ['', String(values[0] ?? ''), ''];
   const hasOffsets = isHubcast && run.workload === 'kafka';
   const items = hasOffsets ? values.map((value, offset) => `${offset}:${value}`) : values;
@@ -34,7 +37,7 @@ const drawLinks = () => {
 
 const drawNodes = () => {
   for (const [node, {role, status}] of findNodeStates().entries()) {
-    const [group, {t: since, values}, contents] = [$(`node-${node}`), valuesAt(node, t), contentsOf(node)];
+    const [group, {t: since, values}, contents] = [$(`node-${node}`), valuesAtStep(node), contentsOf(node)];
     group.classList.toggle('down', isDownAt(node, t));
     group.classList.toggle('counter', isCounter());
     group.classList.toggle('new', values.length > 0 && since >= 0 && t - since < run.latency * 0.5);

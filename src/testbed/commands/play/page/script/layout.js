@@ -72,8 +72,8 @@ const TOOL_ROW = isSaved ? 0 : 32;
 /** The room above and below the ring for buttons and status. Only hubcast has a second line of it. */
 const ringMargin = () => ((isHubcast ? 104 : 87) + TOOL_ROW) * nodeScale();
 const ringTop = () => Math.min(...places.map(([, y]) => y)) - ringMargin();
-/** The height of the row with a central hub's buttons. */
-const HUB_ROW = isSaved ? 0 : 40;
+/** The extra height for a central hub's buttons. In a small cluster, they fit between the leaves' buttons. */
+const hubRow = () => (isSaved || run.nodes <= 5 ? 0 : 40);
 
 /** @type {(node: number) => string} */
 const transformOf = node => `translate(${place(node).join(' ')}) scale(${nodeScale()})`;
@@ -103,7 +103,7 @@ const addButtons = (node, group) => {
   if (run.workload !== 'broadcast') tools.push(['read', `read from n${node}`, () => readFrom(node)]);
   // Links leave a central hub in every direction, so its buttons get a row above the ring.
   const isCentral = node === 0 && isHubCentred();
-  const toolsY = isCentral ? ringTop() / nodeScale() - HUB_ROW / 2 : isLow(node) ? 70 : -78;
+  const toolsY = isCentral ? ringTop() / nodeScale() - hubRow() + 20 : isLow(node) ? 70 : -78;
   if (isCentral) $('labels').append(draw('g', {class: 'node', transform}, draw('text', {class: 'name', x: -29 * tools.length - 20, y: toolsY + 6}, 'n0')));
   for (const [index, [name, title, action]] of tools.entries()) {
     const offset = `translate(${shiftOf(node) + (index - (tools.length - 1) / 2) * 57} ${toolsY})`;
@@ -116,7 +116,7 @@ const addButtons = (node, group) => {
 /** @type {() => number[]} The half-extents of the ring. The star's leaves room for its streams. */
 const ringSize = () => {
   if (narrowScreen.matches) return [140, run.nodes > 3 ? 190 : 130];
-  if (isStar()) return run.nodes > 3 ? [220, run.nodes > 5 ? 220 : 195] : [165, 160];
+  if (isStar()) return run.nodes <= 3 ? [165, 160] : [260, run.nodes === 5 ? 160 : 210];
   return [310, run.nodes > 7 ? 210 : run.nodes > 4 ? 130 : 105];
 };
 
@@ -127,7 +127,7 @@ const layOut = () => {
   layout = wanted;
   const [width, height] = ringSize();
   places = arrange(width, height);
-  const top = ringTop() - (isHubCentred() ? HUB_ROW * nodeScale() : 0);
+  const top = ringTop() - (isHubCentred() ? hubRow() * nodeScale() : 0);
   const bottom = Math.max(...places.map(([, y]) => y)) + ringMargin();
   const side = width + 92 + Math.max(...allNodes().map(shiftOf));
   $('svg').setAttribute('viewBox', `${-side} ${top} ${2 * side} ${bottom - top}`);

@@ -101,9 +101,10 @@ const stopOf = message => {
 /** @type {(message: Message, others: Pill[]) => Pill | undefined} */
 const placeMessage = (message, others) => {
   const {id, sent, end, fate, lateBy = 0} = message;
-  // The step about a message shows it, even if that step ends its way.
-  const isSubject = shownEvent !== null && run.sentences[shownEvent]?.message === message;
-  const isGone = end < t - run.latency || (fate === 'arrived' && hasHappened(end, eventKey('recv', id))) || isQueuedAt(message, t);
+  // A message stays until the step that ends its way has shown it.
+  const isEnding = end === t && !hasHappened(end, eventKey(isDropped(message) ? 'drop' : 'recv', id));
+  const isSubject = isEnding || (shownEvent !== null && run.sentences[shownEvent]?.message === message);
+  const isGone = end < t - run.latency || (fate === 'arrived' && end <= t) || isQueuedAt(message, t);
   if (!hasHappened(sent, eventKey('send', id)) || (isGone && !isSubject)) return undefined;
 
   // A late message waits halfway, which is also where a copy appears.

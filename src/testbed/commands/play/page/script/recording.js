@@ -25,7 +25,7 @@
  * @property {ClientRequest} [request]
  * @property {string} [key] The `eventKey` of the event that it describes.
  *
- * @typedef {{t: number, values: any[]}} Snapshot
+ * @typedef {{t: number, values: any[], key?: string}} Snapshot `key` is the `eventKey` of the input that led to it.
  */
 
 /** The index of a service such as seq-kv, which is above that of any node. */
@@ -75,7 +75,7 @@ class Run {
   waiting = new Map();
   /** @type {Set<string>} Unanswered requests to the service, by node and `msg_id`. */
   asked = new Set();
-  /** @type {number[]} When each node last received something. */
+  /** @type {{t: number, key: string}[]} The last thing that each node received. */
   lastInput = [];
   /** @type {{t: number, pairs: string[]}[]} */
   cuts = [{t: -1, pairs: []}];
@@ -233,7 +233,8 @@ const addSnapshot = (at, {node, values}) => {
   // The final polls may return a log in several parts.
   if (run.isInferred && run.isOver) run.finalReads.set(node, (values = [...(run.finalReads.get(node) ?? []), ...values]));
   // A poll sees a change up to 200 ms after the message that caused it.
-  run.values[node].push({t: at - run.lastInput[node] < 250 ? run.lastInput[node] : at, values});
+  const input = run.lastInput[node];
+  run.values[node].push(input && at - input.t < 250 ? {...input, values} : {t: at, values});
 };
 
 /** @type {(topology: Record<string, string[]>) => Set<string>} */
@@ -263,14 +264,15 @@ const addLines = lines => {
         break;
       case 'recv':
         if (!known) continue;
-        [known.end, known.fate, run.lastInput[known.to]] = [at, 'arrived', at];
+        [known.end, known.fate] = [at, 'arrived'];
+        run.lastInput[known.to] = {t: at, key: eventKey('recv', known.id)};
         inferValues(at, known.to, known.body);
         if (Math.max(known.from, known.to) < SERVICE) tell(at, describeArrival(known), {message: known, key: eventKey('recv', known.id)});
         break;
       case 'drop':
         if (!known) continue;
         [known.end, known.fate] = [at, event.why];
-        tell(at, describeDrop(known), {message: known});
+        tell(at, describeDrop(known), {message: known, key: eventKey('drop', known.id)});
         break;
       case 'delay': case 'duplicate':
         if (known) addLateArrival(known, event);
