@@ -175,7 +175,7 @@ fn the_clusters_tests_pass_each_solution_but_no_uncapped_backoff() {
 
     let uncapped = exercises[0].diff.replace(".min(2)", "");
     let printed = project.run(&uncapped, command);
-    for expected in ["set SEED=", " was cut off from "] {
+    for expected in ["set SEED=", " was cut off from ", " ms dropped: "] {
         assert!(printed.contains(expected), "without a cap:\n{printed}");
     }
 
@@ -197,20 +197,59 @@ fn check_go_back_n(project: &Project, diff: &str) {
     }
 }
 
-/// The story fails each half-solution, and the page is right about `crash`.
-fn check_restarts(project: &Project, exercise: &Experiment) {
-    let Experiment { diff, command, .. } = exercise;
-    for (bug, right, wrong) in [
-        ("no announcement", "flush_at: Some(now)", "flush_at: None"),
-        ("one announcement", " || !link.is_heard", ""),
+/// Without this condition, the solution to "Survive a restart" falls into the page's trap.
+const TRAP: &str = "epoch < link.their_epoch ||";
+
+#[test]
+#[ignore = "builds the star's tests six times: ./run.sh lesson"]
+fn the_restart_check_passes_the_solution_and_fails_wrong_stars() {
+    let command = "RESTARTS=1 ./run.sh test --test star cluster";
+    assert!(read(PAGE).contains(command));
+    let project = Project::copy("restarts");
+
+    let solution = find_experiments().pop().unwrap().diff;
+    let printed = project.run(&solution, command);
+    assert!(printed.contains("result: ok. 4 "), "{printed}");
+
+    for (right, wrong) in [
+        (TRAP, ""),
+        (r#" || body.count("yours")? != self.epoch"#, ""),
         (
-            "only the hub notices",
-            "if offset >",
-            "if self.is_hub && offset >",
+            "..Link::default()",
+            "received: link.received, ..Link::default()",
+        ),
+        (" || !link.knows_us", ""),
+        (
+            "link.flush_at = Some(now);",
+            "link.flush_at = (!self.is_hub).then_some(now);",
         ),
     ] {
-        let printed = project.run(&diff.replace(right, wrong), command);
-        assert!(printed.contains("\nFAIL: "), "{bug}:\n{printed}");
+        let printed = project.run(
+            &solution.replace(right, wrong),
+            &format!("{command}::random"),
+        );
+        assert!(printed.contains("RESTARTS=1 SEED="), "{right}:\n{printed}");
+
+        // The failure ends with the missing value, after the events that concern it.
+        let (failure, _) = printed.rsplit_once("failures:").unwrap();
+        let reason = failure.trim_end().lines().last().unwrap();
+        let value = &reason.split_once("lacks the value ").expect(reason).1[..3];
+        let (_, events) = failure.split_once(&format!("carried {value}")).unwrap();
+        assert!(events.contains(&format!("writes {value}")), "{printed}");
+    }
+}
+
+/// The page is right about the trap, and about `crash`.
+fn check_restarts(project: &Project, exercise: &Experiment) {
+    let Experiment { diff, command, .. } = exercise;
+    let trapped = diff.replace(TRAP, "");
+    assert!(project.run(&trapped, command).contains("\nPASS: "));
+
+    let late = command.replace("restarts", "late-delta");
+    for (diff, outcome) in [(diff, " lost"), (&trapped, "n1 is missing")] {
+        let printed = project.run(diff, &late);
+        let (_, summary) = printed.rsplit_once(" messages: ").expect(&printed);
+        assert!(summary.contains(outcome), "{printed}");
     }
 
     assert!(read(PAGE).contains("`--seed 2`"));

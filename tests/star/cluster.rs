@@ -6,17 +6,19 @@
 //!
 //! These tests know nothing of the star's fields, timers or deltas, so a correct variation passes.
 //! Only one of them checks the last promise, which a star with heartbeats does not make.
+//!
+//! `RESTARTS=1` adds runs in which nodes restart. A value may then die with its only holder, but any
+//! other must still reach every node. The unedited star fails these; the lesson has an exercise.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::panic::{self, AssertUnwindSafe};
 use std::time::{Duration, Instant};
 
 use crate::Star;
+use crate::history::{Entry, History, Ms};
 use crate::json;
 use crate::message::Message;
 use crate::wire::{self, Body};
-
-/// A time or a delay, in milliseconds.
-type Ms = u64;
 
 /// How long a message takes without a fault.
 const LATENCY: Ms = 100;
@@ -33,20 +35,27 @@ const SLEEP_WITHIN: Ms = 30_000;
 /// No correct star comes near this many turns in one second.
 const MAX_TURNS: usize = 20_000;
 
-/// How many of the last messages a failure prints.
-const SHOWN: usize = 20;
+/// The first value that a client writes. It is too high to be mistaken for an offset or an ack.
+const FIRST_VALUE: usize = 500;
 
 #[test]
 fn every_fate_of_the_first_four_messages_is_survived() {
     for case in 0..256 {
-        with_fates(case).expect_spread();
+        with_fates(case).check(Cluster::expect_spread);
     }
 }
 
 #[test]
 fn random_faults_are_survived() {
-    for seed in seeds() {
-        with_random_faults(seed).expect_spread();
+    for seed in seeds(100) {
+        with_random_faults(seed).check(Cluster::expect_spread);
+    }
+
+    // Some bugs need a late delta to cross a restart, and show in only one run in a hundred.
+    if std::env::var("RESTARTS").is_ok_and(|it| !["", "0"].contains(&&*it)) {
+        for seed in seeds(1000) {
+            with_restarts(seed).check(Cluster::expect_agreement);
+        }
     }
 }
 
@@ -62,14 +71,14 @@ fn a_burst_through_a_leaf_survives_drops() {
     for time in 0..150 {
         cluster.write(time, 1);
     }
-    cluster.expect_spread();
+    cluster.check(Cluster::expect_spread);
 }
 
 #[test]
 fn every_node_falls_asleep_in_the_end() {
-    let random = seeds().map(with_random_faults);
-    for mut cluster in random.chain((0..256).map(with_fates)) {
-        cluster.expect_sleep();
+    let random = seeds(100).map(with_random_faults);
+    for cluster in random.chain((0..256).map(with_fates)) {
+        cluster.check(Cluster::expect_sleep);
     }
 }
 
@@ -90,9 +99,9 @@ fn with_fates(case: usize) -> Cluster {
     cluster
 }
 
-fn seeds() -> impl Iterator<Item = u64> {
+fn seeds(count: u64) -> impl Iterator<Item = u64> {
     let chosen = std::env::var("SEED").map(|seed| seed.parse().expect("SEED is a number"));
-    chosen.map_or(0..=99, |seed| seed..=seed)
+    chosen.map_or(0..=count - 1, |seed| seed..=seed)
 }
 
 fn with_random_faults(seed: u64) -> Cluster {
@@ -139,6 +148,32 @@ fn with_random_faults(seed: u64) -> Cluster {
     cluster
 }
 
+fn with_restarts(seed: u64) -> Cluster {
+    let mut random = Random(seed);
+    let count = 2 + random.below(3);
+
+    let mut network = Random(random.below(1 << 31));
+    let name = format!("to repeat only this run, set RESTARTS=1 SEED={seed}");
+    let mut cluster = Cluster::new(count as usize, name, move |now, _, _| {
+        match network.below(8) {
+            _ if now > 14_000 => vec![LATENCY],
+            0 | 1 => vec![],
+            2 => vec![network.below(6000)],
+            3 => vec![LATENCY, network.below(6000)],
+            _ => vec![LATENCY],
+        }
+    });
+
+    // There are few writes, because a later one often repairs what a restart has broken.
+    for _ in 0..=random.below(6) {
+        cluster.write(random.below(9000), random.below(count) as usize);
+    }
+    for _ in 0..=random.below(3) {
+        cluster.restart(random.below(12_000), random.below(count) as usize);
+    }
+    cluster
+}
+
 /// Pseudo-random numbers from a seed, by a linear congruential generator with Knuth's constants.
 struct Random(u64);
 
@@ -157,6 +192,7 @@ enum Event {
     Write(String),
     Message(String),
     Deadline,
+    Restart,
 }
 
 struct Cluster {
@@ -176,10 +212,9 @@ struct Cluster {
     turns: BTreeMap<Ms, usize>,
     /// When the last fault or write is over.
     calm_from: Ms,
-    /// For a failure: the last messages, those that were ignored for each reason, and which run
-    /// this is.
-    history: VecDeque<String>,
-    ignored: BTreeMap<String, Vec<String>>,
+    /// For a failure: what has happened, which node lacks which value, and which run this is.
+    history: History,
+    missing: Option<(usize, String)>,
     name: String,
 }
 
@@ -201,8 +236,8 @@ impl Cluster {
             turns: BTreeMap::new(),
             calm_from: 0,
             last_msg_id: 0,
-            history: VecDeque::new(),
-            ignored: BTreeMap::new(),
+            history: History::default(),
+            missing: None,
             name,
         };
         for node in 0..count {
@@ -217,9 +252,15 @@ impl Cluster {
 
     /// Has a client broadcast a new value to `node` at this `time`.
     fn write(&mut self, time: Ms, node: usize) {
-        let value = self.written.len().to_string();
+        let value = (FIRST_VALUE + self.written.len()).to_string();
         self.written.insert(value.clone());
         self.schedule(time, node, Event::Write(value));
+        self.calm_from = self.calm_from.max(time);
+    }
+
+    /// Has `node` lose its memory at this `time`. As in Maelstrom, it then gets only `init`.
+    fn restart(&mut self, time: Ms, node: usize) {
+        self.schedule(time, node, Event::Restart);
         self.calm_from = self.calm_from.max(time);
     }
 
@@ -227,19 +268,51 @@ impl Cluster {
         self.queue.entry(time).or_default().push_back((node, event));
     }
 
+    /// Runs an expectation. Explains any failure, even a panic inside the star, and ends with its
+    /// reason.
+    fn check(mut self, expect: fn(&mut Cluster)) {
+        let Err(error) = panic::catch_unwind(AssertUnwindSafe(|| expect(&mut self))) else {
+            return;
+        };
+
+        self.history.print_end();
+        if let Some((node, value)) = &self.missing {
+            self.history.print_value(*node, value);
+        }
+
+        let formatted = error.downcast_ref::<String>().map(String::as_str);
+        let reason = formatted.or(error.downcast_ref::<&str>().copied());
+        println!("\n{}", self.name);
+        println!("failed at {} ms: {}", self.now, reason.unwrap_or("a panic"));
+        panic::resume_unwind(error);
+    }
+
     /// Runs until every value is everywhere, and a little longer.
     fn expect_spread(&mut self) {
-        while let Some(node) = self.known.iter().position(|it| *it != self.written) {
-            assert!(
-                self.step(self.calm_from + SPREAD_WITHIN),
-                "n{node} lacks a value: {SPREAD_WITHIN} ms after the last fault, it has {:?} of {:?}",
-                self.known[node],
-                self.written
-            );
+        while self.known.iter().any(|it| *it != self.written) {
+            if !self.step(self.calm_from + SPREAD_WITHIN) {
+                self.expect_everywhere(self.written.clone());
+            }
         }
 
         let end = self.now + AFTERMATH;
         while self.step(end) {}
+    }
+
+    /// Gives the values their time to spread. Any that a node still has must then be everywhere.
+    fn expect_agreement(&mut self) {
+        while self.step(self.calm_from + SPREAD_WITHIN) {}
+        self.expect_everywhere(self.known.iter().flatten().cloned().collect());
+    }
+
+    fn expect_everywhere(&mut self, values: BTreeSet<String>) {
+        for (node, known) in self.known.iter().enumerate() {
+            if let Some(value) = values.difference(known).next() {
+                self.missing = Some((node, value.clone()));
+                self.now = self.calm_from + SPREAD_WITHIN;
+                panic!("n{node} lacks the value {value}, {SPREAD_WITHIN} ms after the last fault");
+            }
+        }
     }
 
     /// Runs until no node has a deadline, and no message is in flight.
@@ -299,11 +372,22 @@ impl Cluster {
             Event::Setup(fields) => vec![request(&fields)],
             Event::Write(value) => {
                 let write = request(&wire::broadcast(&value));
-                self.known[node].insert(value);
+                self.known[node].insert(value.clone());
+                self.history
+                    .entries
+                    .push((self.now, Entry::Write(node, value)));
                 vec![write, request(wire::READ)]
             }
             Event::Message(line) => vec![line, request(wire::READ)],
             Event::Deadline => Vec::new(),
+            Event::Restart => {
+                // `init` may read the wall clock, which must have moved on.
+                std::thread::sleep(Duration::from_millis(1));
+                self.stars[node] = Star::default();
+                self.known[node].clear();
+                self.history.entries.push((self.now, Entry::Restart(node)));
+                vec![request(&wire::init(&format!("n{node}"), self.stars.len()))]
+            }
         };
 
         let (star, mut out) = (&mut self.stars[node], Vec::new());
@@ -311,8 +395,8 @@ impl Cluster {
         for line in input {
             // A variation may ignore a message, as long as it keeps the promises.
             if let Err(reason) = star.handle_line(now, line.as_bytes(), &mut out) {
-                let entry = format!("{:6} ms {line}", self.now);
-                self.ignored.entry(reason).or_default().push(entry);
+                let lines = self.history.ignored.entry(reason).or_default();
+                lines.push((self.now, line));
             }
         }
         star.end_turn(now, &mut out);
@@ -337,11 +421,8 @@ impl Cluster {
             self.calm_from = self.calm_from.max(end);
         }
 
-        let entry = format!("{:6} ms {line}\n{:10}delays: {delays:?}", self.now, "");
-        self.history.push_back(entry);
-        if self.history.len() > SHOWN {
-            self.history.pop_front();
-        }
+        let entry = Entry::Message(dest, line.into(), delays);
+        self.history.entries.push((self.now, entry));
     }
 
     fn check_reply(&mut self, node: usize, reply: Body) {
@@ -354,37 +435,18 @@ impl Cluster {
         };
 
         let read = BTreeSet::from_iter(values.iter().cloned());
-        let complain = |problem| format!("n{node} reads {values:?}, which {problem}");
+        if let Some(value) = self.known[node].difference(&read).next() {
+            self.missing = Some((node, value.clone()));
+            panic!("n{node} reads {values:?}, which loses the value {value}");
+        }
         assert!(
             read.len() == values.len(),
-            "{}",
-            complain("has a value twice")
-        );
-        assert!(
-            read.is_superset(&self.known[node]),
-            "{}",
-            complain("loses a value")
+            "n{node} reads {values:?}, which has a value twice"
         );
         assert!(
             read.is_subset(&self.written),
-            "{}",
-            complain("invents a value")
+            "n{node} reads {values:?}, which invents a value"
         );
         self.known[node] = read;
-    }
-}
-
-/// Explains any failure, even a panic inside the star.
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            println!("the last messages, each with the delays of the copies that arrive:");
-            self.history.iter().for_each(|entry| println!("{entry}"));
-            for (reason, entries) in self.ignored.iter().take(SHOWN) {
-                let (count, first) = (entries.len(), &entries[0]);
-                println!("ignored: {reason} ({count} in all, beginning with this)\n{first}");
-            }
-            println!("failed at {} ms; {}", self.now, self.name);
-        }
     }
 }

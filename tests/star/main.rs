@@ -15,6 +15,7 @@ mod star;
 use star::*;
 
 mod grammar;
+mod history;
 mod timeline;
 mod wire;
 
