@@ -330,14 +330,15 @@ impl Star {
         }
     }
 
-    /// Returns when the next message is due, or `None` if there is nothing to send.
+    /// Returns the *tick deadline*: when the next message is due, so that the loop must wake even
+    /// without input. It is `None` if there is nothing to send.
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.links.iter().filter_map(Link::deadline).min()
     }
 }
 
-/// Runs the event loop. Each turn sleeps until a line arrives or a message is due, replies to the
-/// lines that one read completes, and sends whatever is due.
+/// Runs the event loop. Each turn sleeps until a line arrives or the tick deadline passes, replies
+/// to the lines that one read completes, and sends whatever is due.
 ///
 /// In other languages, `select` with a timeout can wait for both.
 pub fn main() -> io::Result<()> {

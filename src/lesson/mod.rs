@@ -26,6 +26,8 @@ pages! {
     "04-the-bill.md" => the_bill
     "05-the-bus.md" => the_bus
     "underneath.md" => underneath
+    "the-poll-loop.md" => the_poll_loop
+    "offsets.md" => offsets
     "the-full-node.md" => the_full_node
     "06-late-lost-or-dead.md" => late_lost_or_dead
     "07-the-hub-dies.md" => the_hub_dies
@@ -43,6 +45,7 @@ pages! {
     "../docs/testing.md" => testing_your_node
     "../docs/failures.md" => failures
     "../docs/results.md" => results
+    "../docs/results-json.md" => results_json
     "../docs/workloads.md" => workloads
     "../docs/stories.md" => stories
     "../docs/maelstrom.md" => maelstrom
@@ -68,7 +71,6 @@ macro_rules! earlier_names {
 earlier_names! {
     one_value: flooding reading_a_trace reading_a_story write_your_own;
     one_lost_message: lost_values it_loses;
-    silence: the_poll_loop;
     the_bill: the_tree;
     the_bus: the_star batching misleading_metrics figures_that_fool;
     late_lost_or_dead: offsets_and_acks holes timeouts recovery one_way_cuts good_news;

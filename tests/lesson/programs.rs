@@ -5,7 +5,7 @@
 //! | marker | block contents |
 //! |---|---|
 //! | `program FILE`, `story FILE` | the whole file |
-//! | `part FILE` | some paragraphs of this program |
+//! | `part FILE` | some paragraphs of this program or story |
 //! | `run STORY PROGRAM...` | `hubcast trace` output for the story, with each of these programs; `-` is the built-in story |
 //! | `break STORY PROGRAM` | the output of chapter 12's tester for this program |
 //! | `hubcast ARGUMENTS` | this command's output |
@@ -87,7 +87,8 @@ fn each_listing_matches_the_tested_file() {
             files.remove(&format!("{PROGRAMS}/{word}"));
             files.remove(&format!("{STORIES}/{word}"));
         }
-        let dir = if kind == "story" { STORIES } else { PROGRAMS };
+        let is_story = kind == "story" || words.iter().any(|word| word.ends_with(".story"));
+        let dir = if is_story { STORIES } else { PROGRAMS };
         let Block {
             page, start, text, ..
         } = &block;

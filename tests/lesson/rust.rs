@@ -1,5 +1,5 @@
 //! Builds the lesson's Rust programs as `hubcast examples` writes them, and runs the shell commands
-//! of "Underneath".
+//! of the pages that lead to the star.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -138,13 +138,18 @@ mod run_alone {
     }
 }
 
-/// Runs the commands above each `shell` block in one directory, in the page's order. The block
-/// shows consecutive lines of their stdout and stderr, as a terminal would.
 #[test]
 #[ignore = "compiles Rust, and waits: ./run.sh lesson"]
-fn the_shell_commands_print_what_underneath_shows() {
-    let dir = write_examples("shell");
-    let page = read("src/lesson/underneath.md");
+fn the_shell_commands_print_what_the_pages_show() {
+    let count = check_shell_blocks("underneath") + check_shell_blocks("the-poll-loop");
+    assert!(count >= 6, "expected at least 6 outputs, got {count}");
+}
+
+/// Runs the commands above each of a page's `shell` blocks, in order and in a fresh directory, and
+/// counts them. A block shows consecutive lines of stdout and stderr, as a terminal would.
+fn check_shell_blocks(name: &str) -> usize {
+    let dir = write_examples(name);
+    let page = read(&format!("src/lesson/{name}.md"));
     let blocks = code_blocks(&page);
 
     let mut count = 0;
@@ -164,5 +169,5 @@ fn the_shell_commands_print_what_underneath_shows() {
         );
         count += 1;
     }
-    assert!(count >= 6, "expected at least 6 outputs, got {count}");
+    count
 }

@@ -2,9 +2,9 @@
 //!
 //! One thread delivers all of a node's messages. It takes the message that is due first and sleeps
 //! until then. Client requests have no latency, but one that arrives during that sleep must wait,
-//! on average for half the network latency. Clients therefore learn later that their values were
-//! accepted, which makes stable latencies shorter than if each message were delayed independently.
-//! With a busy hub at the challenges' latency, the median drops by tens of milliseconds.
+//! on average for half the network latency. A read thus waits behind a delta that is still in
+//! flight, and returns its values. So no read sees a value's last hop, and stable latencies are up
+//! to one network latency shorter than if each message were delayed independently.
 
 use std::time::Duration;
 
