@@ -14,7 +14,7 @@ mod text;
 use processes::{empty_dir, output, quote, root, run_command, write_program, write_script};
 use text::Text;
 
-/// The calls of cargo that build `profile` and run a command line.
+/// The calls of cargo that build `profile`, and then the testbed's command line.
 fn expected_calls(profile: &str, line: &str) -> Vec<String> {
     let options = format!("--quiet --target-dir target --profile {profile}");
     let mut lines = "-Cdebuginfo=line-tables-only -Cstrip=none -Cforce-unwind-tables".to_owned();
@@ -26,7 +26,7 @@ fn expected_calls(profile: &str, line: &str) -> Vec<String> {
         format!("build {options} --bin hubcast --bin flood --bin testbed"),
         format!("rustc {options} --bin star-stepper -- {lines} {plain}"),
         format!("rustc {options} --bin star -- {lines} -Copt-level=2"),
-        format!("run {options} --bin testbed -- {line}"),
+        line.to_owned(),
     ];
 
     // The testbed compiles a source itself, and only real processes need the optimised star.
@@ -42,7 +42,7 @@ fn expected_calls(profile: &str, line: &str) -> Vec<String> {
 fn make_tools_dir(name: &str) -> PathBuf {
     let tools = empty_dir(&format!("{name}-tools"));
     for tool in [
-        "sh", "dirname", "readlink", "find", "touch", "sed", "grep", "cat", "tr",
+        "sh", "dirname", "readlink", "find", "touch", "sed", "grep", "cat",
     ] {
         let paths = ["/bin", "/usr/bin"].map(|dir| Path::new(dir).join(tool));
         let found = paths.iter().find(|path| path.exists());
@@ -58,10 +58,18 @@ fn command(name: &str, script: &Path, args: &[&str]) -> Command {
     command_with_cargo(name, script, args, "echo \"$(pwd -P): cargo $*\"")
 }
 
-/// Like [`command`], with the shell line `stub` as cargo.
+/// Like [`command`], with the shell line `stub` as cargo, and as the testbed that it names.
 fn command_with_cargo(name: &str, script: &Path, args: &[&str], stub: &str) -> Command {
     let tools = make_tools_dir(name);
-    write_program(&tools.join("cargo"), &format!("#!/bin/sh\n{stub}\n"));
+    let real_script = root().parent().unwrap().join(script).canonicalize();
+    let testbed = format!("target/stubs/{name}");
+    let testbed = real_script.unwrap().with_file_name(testbed);
+    std::fs::create_dir_all(testbed.parent().unwrap()).unwrap();
+    write_script(&testbed, stub);
+
+    let json = quote(format!(r#"{{"executable":"{}"}}"#, testbed.display()));
+    let cargo = format!("case $* in build*json) echo {json} ;; *) {stub} ;; esac");
+    write_script(&tools.join("cargo"), &cargo);
     write_program(&tools.join("rustc"), "#!/bin/sh\necho rustc\n");
     let mut command = Command::new(script);
     command.args(args).env("PATH", tools).current_dir("/");
@@ -93,7 +101,7 @@ fn calls_for_trace() -> String {
 }
 
 #[test]
-fn run_sh_starts_the_testbed_through_cargo() {
+fn run_sh_builds_and_then_starts_the_testbed_that_cargo_names() {
     let command = command("plain", &root().join("run.sh"), &["trace"]);
     assert_eq!(run_command(0, command).stdout, calls_for_trace());
 }
@@ -177,7 +185,6 @@ impl Tree {
             "src/launcher/arguments.sh",
             "src/launcher/build.sh",
             "src/launcher/help.sh",
-            "src/launcher/locate.sh",
             "tests/runner/main.rs",
             "tests/runner/request.rs",
             "tests/runner/suite.rs",
@@ -595,6 +602,34 @@ fn the_testbed_gets_the_callers_environment_and_not_cargos() {
 
     assert_eq!(stdout.matches("=mine\n").count(), own.len());
     stdout.assert_lacks("CARGO_PKG_NAME");
+}
+
+#[test]
+fn run_sh_stops_if_cargo_fails_or_names_no_testbed() {
+    let tree = Tree::new("no-testbed");
+    for (cargo, status) in [
+        ("exit 7", 7),
+        ("case $* in *json) exit 8 ;; esac", 8),
+        (":", 101),
+    ] {
+        let command = tree.command("trace", "echo started");
+        write_script(&processes::dir("no-testbed-tools").join("cargo"), cargo);
+        let exited = run_command(status, command);
+        assert_eq!(exited.stdout, "");
+        assert_eq!(exited.stderr.contains("no testbed"), status == 101);
+    }
+}
+
+#[test]
+fn testing_a_small_node_by_its_name_gives_both_commands() {
+    let tree = Tree::with_runner("small-node");
+    for line in ["test --bin star", "test --bin=star --verbose"] {
+        // `run_command` would try the second command on the testbed, which does not run our tests.
+        let exited = tree.command(line, "").output().unwrap();
+        assert_eq!(exited.status.code(), Some(2));
+        let stderr = String::from_utf8(exited.stderr).unwrap();
+        stderr.assert_contains_all(&["test -w broadcast --bin star", "test --test star"]);
+    }
 }
 
 #[test]

@@ -61,19 +61,22 @@ is_newer_than() (
 # Whether this testbed is up to date. It does not contain the star.
 is_current() { is_newer_than "$1" src Cargo.toml ! -path 'src/star*'; }
 
-# Builds a profile for a command line, and writes the testbed's path to descriptor 9. A config
-# file may have moved it out of target/, so `cargo run` passes it to a runner that only echoes it.
-build() {
-    set -e # bash turns this off in a command substitution.
+# Builds a profile for a command line.
+build() (
     unset CARGO_BUILD_TARGET CDPATH # Always build for the host.
-    # A compiler's daemon must not hold the descriptor open.
-    { build_testbed "$1"; build_star "$@"; } 9>&-
+    build_testbed "$1"
+    build_star "$@"
+)
 
-    profile=$1 host=$("${RUSTC:-rustc}" --print host-tuple | tr a-z.- A-Z__)
-    shift
-    export "CARGO_TARGET_${host}_RUNNER=sh src/launcher/locate.sh"
-    cargo run --quiet --target-dir target --profile "$profile" --bin testbed -- "$@"
-}
+# Asks cargo where a profile's testbed is, since a config file can add a directory to its path.
+# This leaves out the path of the clone, in which JSON may have escaped some characters.
+find_testbed() (
+    unset CARGO_BUILD_TARGET
+    options="--quiet --target-dir target --profile $1"
+    built=$(cargo build $options --bin testbed --message-format json) || exit
+    printf '%s\n' "$built" | sed -n 's|.*"executable":".*/\(target/[^"]*\)".*|\1|p' | grep . ||
+        fail 101 'cargo named no testbed after building it; is cargo a wrapper?'
+)
 
 build_testbed() {
     testbed=target/$1/testbed time='two to four minutes' quiet=--quiet

@@ -25,7 +25,7 @@ fn main() -> io::Result<ExitCode> {
     match &args[..] {
         [first, command @ ..] if first == suite::ANNOUNCE => suite::announce(command),
         [run_sh, command, args @ ..] => match Request::parse(command, args) {
-            Ok(request) => run(request),
+            Ok(request) => run(run_sh, request),
             Err(word) => {
                 eprintln!("run.sh: unexpected argument '{word}'; see {run_sh} help {command}");
                 Ok(USAGE.into())
@@ -35,7 +35,7 @@ fn main() -> io::Result<ExitCode> {
     }
 }
 
-fn run(request: Request) -> io::Result<ExitCode> {
+fn run(run_sh: &str, request: Request) -> io::Result<ExitCode> {
     // The lesson's tests call run.sh, which may as well use their build.
     let mut lesson = ignored_tests("lesson");
     lesson.env("RUN_SH_PROFILE", "dev");
@@ -45,6 +45,7 @@ fn run(request: Request) -> io::Result<ExitCode> {
         Request::PlainSuite(args) => suite::run_plainly(&args),
         Request::NoRun(args) => exec(command("cargo test").args(args)),
         Request::Star(args) => run_star(&args),
+        Request::SmallNode(node) => Ok(explain_small_node(run_sh, node)),
         Request::Long { args, filters } => run_long(&args, &filters),
         Request::Mutants(filter) => exec(ignored_tests("mutants").env("MUTANT", filter)),
         Request::Ablation(filter) => exec(ignored_tests("ablation").env("MUTANT", filter)),
@@ -52,6 +53,15 @@ fn run(request: Request) -> io::Result<ExitCode> {
         Request::LessonChallenges => exec(lesson.arg(CHALLENGES)),
         Request::Pages => exec(&mut ignored_tests("page_in_browser")),
     }
+}
+
+/// Gives the two commands that `test --bin NODE` may have meant.
+fn explain_small_node(run_sh: &str, node: &str) -> ExitCode {
+    let tests = if node == "star" { "--test star" } else { node };
+    eprintln!("run.sh: test --bin {node} could mean two things");
+    eprintln!("to test the node: {run_sh} test -w broadcast --bin {node}");
+    eprintln!("to run its tests: {run_sh} test {tests}");
+    USAGE.into()
 }
 
 /// Runs the star's tests with plain rustc. Cargo would first build all of our programs.

@@ -30,6 +30,8 @@ pub enum Request {
     NoRun(Vec<String>),
     /// Only the star's tests, with the arguments for their harness.
     Star(Vec<String>),
+    /// The unit tests of `star` or `flood`, which have none.
+    SmallNode(&'static str),
     /// The ignored tests. The `filters` are those `args` that select tests.
     Long {
         args: Vec<String>,
@@ -80,6 +82,9 @@ fn parse_test(args: &[String]) -> Request {
     if let Some(for_harness) = parse_star(args) {
         return Request::Star(for_harness);
     }
+    if let Some(node) = find_small_node(args) {
+        return Request::SmallNode(node);
+    }
 
     // Optimising would take longer than these tests do.
     let mut args = args.to_vec();
@@ -94,6 +99,24 @@ fn parse_test(args: &[String]) -> Request {
     } else {
         Request::Suite(args)
     }
+}
+
+/// `star` or `flood`, if its tests are to be run and no other target's are.
+fn find_small_node(args: &[String]) -> Option<&'static str> {
+    let others = [
+        "--lib",
+        "--bins",
+        "--test",
+        "--tests",
+        "--all-targets",
+        "--no-run",
+    ];
+    let words = Vec::from_iter(args.iter().flat_map(|arg| arg.split('=')));
+    let bins = words.windows(2).filter(|pair| pair[0] == "--bin");
+    let nodes = bins.map(|pair| ["star", "flood"].into_iter().find(|it| *it == pair[1]));
+
+    let nodes: Vec<&str> = nodes.collect::<Option<_>>()?;
+    nodes.first().copied().filter(|_| !has_any(args, &others))
 }
 
 /// The filters and whatever follows `--`, if `--test star` is the only option for cargo.

@@ -1,2 +1,0 @@
-# The runner that `build` gives cargo.
-printf '%s\n' "$1" >&9
