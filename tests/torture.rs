@@ -215,3 +215,36 @@ fn a_crash_during_setup_is_not_retried() {
     let output = torture_script(1, "crashes-once", &script);
     assert_eq!(verdict(&output), "FAIL: a node failed during setup");
 }
+
+/// Tortures a counter whose nodes share a file. `on_read` runs before each read's reply.
+fn torture_counter(status: i32, name: &str, on_read: &str) -> String {
+    let cases = r#"*'"add"'*)
+            delta=${line##*\"delta\":}; echo "${delta%%[,\}]*} +" >> sum
+            body='"type":"add_ok"' ;;
+        *) sum=$(($(cat sum) 0)); ON_READ
+            body="\"type\":\"read_ok\",\"value\":$sum" ;;"#;
+    let dir = empty_dir(name);
+    write_script(
+        &dir.join("node"),
+        &shell_node(&cases.replace("ON_READ", on_read)),
+    );
+    run(status, &dir, "torture -w g-counter --bin ./node")
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_counter_that_refreshes_only_once_fails() {
+    let output = torture_counter(1, "refreshes-once", "sum=${first:=$sum}");
+    verdict(&output).assert_starts_with("FAIL: in 'between'");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_timeout_of_the_read_between_two_adds_is_only_a_warning() {
+    let output = torture_counter(
+        0,
+        "skips-a-read",
+        "case $PWD$sum in *-between1) continue ;; esac",
+    );
+    output.unwrapped().assert_contains("warning: in 'between'");
+}

@@ -102,7 +102,7 @@ fn options_unsupported_by_maelstrom_are_rejected_up_front() {
     for (command, option) in [
         ("efficient", "--latency-dist jvm"),
         ("efficient --maelstrom", "--latency-dist jvm"),
-        ("efficient", "--accidents no"),
+        ("efficient", "--quirks no"),
         ("efficient", "--loss 0.1"),
         ("efficient", "--strict"),
         ("efficient", "--verbose"),

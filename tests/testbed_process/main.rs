@@ -9,6 +9,7 @@ mod blame;
 mod both_nodes;
 mod broken_stars;
 mod explanations;
+mod facts;
 mod faulty_nodes;
 mod index;
 mod input;

@@ -61,8 +61,8 @@ fn a_late_reply_after_a_pause_silences_a_node_in_quirks_mode() {
             .stdout
             .unwrapped()
     };
-    report("pause", "--accidents yes").assert_contains("'s output");
-    for stdout in [report("pause", ""), report("kill", "--accidents yes")] {
+    report("pause", "--quirks yes").assert_contains("'s output");
+    for stdout in [report("pause", ""), report("kill", "--quirks yes")] {
         stdout.assert_contains("PASS");
         stdout.assert_lacks("'s output");
     }

@@ -218,7 +218,8 @@ fn parse_options(
     set: impl FnMut(Arg<'_>) -> Result<(), UsageError>,
 ) -> Result<Vec<String>, UsageError> {
     let specs = accepted_options(command);
-    let (words, _) = args::parse_with_words(&specs, args, set)?;
+    let (words, _) = args::parse_with_words(&specs, args, set)
+        .map_err(|error| refer_to_test(command, args).unwrap_or(error))?;
 
     if let Some(word) = words.get(max_words) {
         return Err(args::unexpected_word(&specs, args, word));
@@ -226,16 +227,41 @@ fn parse_options(
     Ok(words)
 }
 
+/// The error for an option of `test`, if `command` runs nodes too but does not take it.
+fn refer_to_test(command: &str, args: &[String]) -> Option<UsageError> {
+    let why = match command {
+        "challenges" => "a challenge's settings are fixed",
+        "torture" => "torture chooses its own settings",
+        "trace" | "play" => "a story has its own settings",
+        _ => return None,
+    };
+
+    let specs = accepted_options(command);
+    let (own_args, _) = args::split_node_args(args);
+    let name = own_args
+        .iter()
+        .filter_map(|arg| arg.split('=').next())
+        .find(|name| name.starts_with('-') && args::find_option(&specs, name).is_none())?;
+    args::find_option(options::OPTIONS, name)?;
+
+    let test = caller::adapt_text("./run.sh test");
+    Some(UsageError(format!(
+        "unknown option '{name}': {why}, but `{test}` takes it"
+    )))
+}
+
 /// Parses `challenges [ID]...` and its options. The IDs are combined with any `--only` list.
 fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     let mut challenges = Challenges::default();
     let words = parse_options("challenges", args, usize::MAX, |arg| challenges.set(arg))?;
+    let specs = accepted_options("challenges");
     for word in words {
         if !word.starts_with(|c: char| c.is_ascii_digit()) {
-            let specs = accepted_options("challenges");
             return Err(args::unexpected_word(&specs, args, &word));
         }
-        challenges.select(&word)?;
+        challenges
+            .select(&word)
+            .map_err(|error| args::suggest_bin(&specs, args, &word).unwrap_or(error))?;
     }
 
     if challenges.virtual_time && (challenges.maelstrom || !challenges.has_nodes_in_memory()) {
@@ -256,9 +282,12 @@ fn parse_with_shorthand<T: Default>(
     let words = parse_options(command, args, 1, |arg| set(&mut options, arg))?;
     if let [value] = &words[..] {
         let name = option_for(value);
-        let flag = args::blame_flag(&accepted_options(command), args, value);
+        let specs = accepted_options(command);
+        let flag = args::blame_flag(&specs, args, value);
         let prefix = flag.map_or(String::new(), |UsageError(text)| text + "; ");
-        set(&mut options, Arg { name, value }).map_err(|error| UsageError(prefix + &error.0))?;
+        set(&mut options, Arg { name, value }).map_err(|error| {
+            args::suggest_bin(&specs, args, value).unwrap_or(UsageError(prefix + &error.0))
+        })?;
     }
     Ok(options)
 }
@@ -517,7 +546,7 @@ mod tests {
     }
 
     #[test]
-    fn a_word_after_a_flag_is_rejected_as_that_flags_value() {
+    fn a_file_after_a_flag_is_rejected_as_a_program_or_the_flags_value() {
         for command in ["efficient", "test", "challenges", "torture"] {
             for flag in accepted_options(command)
                 .iter()
@@ -526,9 +555,10 @@ mod tests {
                 for separator in [" ", "="] {
                     let line = format!("{command} {}{separator}run.sh", flag.long);
                     let UsageError(text) = parse_error(&line);
-                    assert!(text.starts_with(flag.long), "{line}: {text}");
-                    assert!(!text.contains("--bin"), "{line}: {text}");
                     let is_maelstrom = flag.long == "--maelstrom";
+                    let is_value = is_maelstrom || separator == "=";
+                    assert_eq!(text.starts_with(flag.long), is_value, "{line}: {text}");
+                    assert_eq!(text.contains("--bin run.sh"), !is_value, "{line}: {text}");
                     assert_eq!(text.contains("MAELSTROM=run.sh"), is_maelstrom, "{line}");
                 }
             }

@@ -15,7 +15,7 @@ use crate::run::result::Outcome;
 use crate::support::failure::Failure;
 
 /// The options that reproduce the star's run. They hold it to hubcast's rules.
-const STAR_OPTIONS: [&str; 5] = ["--bin", "star", "--strict", "--accidents", "no"];
+const STAR_OPTIONS: [&str; 5] = ["--bin", "star", "--strict", "--quirks", "no"];
 
 /// Whether this command line measures both nodes.
 pub fn applies_to(options: &Options) -> bool {
@@ -83,6 +83,7 @@ fn options_for_star(options: &Options) -> Options {
     options.rules.quirks = Some(false);
     options.output.typed.extend(STAR_OPTIONS.map(String::from));
     options.output.has_settings = true;
+    options.output.is_beside_full_node = true;
 
     // A file called `star` in the current directory must not take its place.
     options.nodes.bin = Some(Program::built_in_star());
@@ -219,7 +220,8 @@ mod tests {
     fn the_stars_report_has_a_command_that_reproduces_its_run() {
         let star = options_for_star(&run_options("partition --virtual --seed 7"));
         let command = star.command_line();
-        let again = run_options(command.strip_prefix("./run.sh ").unwrap());
+        let mut again = run_options(command.strip_prefix("./run.sh ").unwrap());
+        again.output.is_beside_full_node = true;
         assert_eq!(format!("{again:?}"), format!("{star:?}"));
     }
 

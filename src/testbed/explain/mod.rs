@@ -47,7 +47,9 @@ pub struct ExplainedRun {
     pub missed_limits: Vec<String>,
     /// The value that `missed_limits` names as typical of a high latency.
     pub late_value: Option<i64>,
-    /// The command that traces that value.
+    /// Why no causes were sought, although the run fails.
+    pub why_unexplained: Option<String>,
+    /// The command that traces that value, or the run that is unexplained.
     pub trace_command: Option<String>,
     /// What the messages between nodes were for. Only set if they are over their limit, or if
     /// values can be recognised in them and the node is a user's or misses a limit.
@@ -100,6 +102,7 @@ impl From<RunResult> for ExplainedRun {
             causes: Vec::new(),
             missed_limits: Vec::new(),
             late_value: None,
+            why_unexplained: None,
             trace_command: None,
             breakdown: None,
             carriers: None,
@@ -131,7 +134,11 @@ impl ExplainedRun {
 
         let command = trace_command(dir);
         this.analyse_recording(dir, &command);
-        this.trace_command = this.late_value.map(|value| format!("{command} {value}"));
+        this.trace_command = if this.why_unexplained.is_some() && this.causes.is_empty() {
+            Some(command)
+        } else {
+            this.late_value.map(|value| format!("{command} {value}"))
+        };
         this
     }
 
@@ -222,12 +229,18 @@ impl ExplainedRun {
     /// messages still get theirs, since the run's counts are enough to show it.
     fn note_oversized_recording(&mut self, size: u64, command: &str) {
         self.causes = Vec::from_iter(causes::unanalysed_flood(&self.counts, command));
-        self.result.verdict.notes.push(format!(
-            "the recording has {} MB, and only up to {} MB are searched for causes and \
-             recoveries; {command} reads all of it",
+
+        let text = format!(
+            "the recording has {} MB, and only up to {} MB are searched for causes and recoveries",
             size / 1_000_000,
             MAX_EXPLAINED / 1_000_000,
-        ));
+        );
+        if self.fails() {
+            self.why_unexplained = Some(format!("{text}; trace reads all of it"));
+        } else {
+            let note = format!("{text}; {command} reads all of it");
+            self.result.verdict.notes.push(note);
+        }
     }
 
     /// Indexes the recording, and adds the options that the analyses need.

@@ -18,7 +18,7 @@ const CHECKS: usize = 5;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(25);
 
-/// The shortest wait for busy peers that is worth a mention.
+/// The nodes' waits for a CPU are worth a mention once they add up to this much.
 const LONG_WAIT: Duration = Duration::from_millis(100);
 
 /// A node that is still busy at the end has really been computing if it used this much CPU time.
@@ -55,6 +55,15 @@ impl CpuUsage {
         self.nodes.get(node).is_some_and(|it| it.used >= LONG_WORK)
     }
 
+    /// Whether the nodes waited for a CPU for long enough to mention.
+    pub fn has_waits(&self) -> bool {
+        self.total_wait() >= LONG_WAIT
+    }
+
+    fn total_wait(&self) -> Duration {
+        self.nodes.iter().map(|node| node.waited).sum()
+    }
+
     /// A clause with the figures, given the nodes' `names`.
     pub fn describe(&self, names: &[String]) -> String {
         let seconds = |time: Duration| format!("{:.1} s", time.as_secs_f64());
@@ -69,13 +78,9 @@ impl CpuUsage {
             plural(self.processors, "CPU")
         );
 
-        let waits = self.nodes.iter().map(|it| it.waited).zip(names);
-        if let Some((wait, name)) = waits.max()
-            && wait >= LONG_WAIT
-            && names.len() > 1
-        {
-            let wait = seconds(wait);
-            text += &format!(", and kept {name} waiting for a total of {wait}");
+        if self.has_waits() {
+            let wait = seconds(self.total_wait());
+            text += &format!(", and waited for a CPU for a total of {wait}");
         }
         text
     }
@@ -158,16 +163,16 @@ mod tests {
     }
 
     #[test]
-    fn waiting_is_mentioned_only_among_several_nodes() {
+    fn the_waits_of_all_nodes_are_added_up_unless_they_are_brief() {
         let names = ["n0", "n1"].map(String::from);
         assert_eq!(
-            usage(&[[9800, 500]]).describe(&names[..1]),
+            usage(&[[9800, 50]]).describe(&names[..1]),
             "n0 used 9.8 s of CPU time in 10.0 s, on 2 CPUs"
         );
         assert_eq!(
             usage(&[[9000, 500], [8000, 1500]]).describe(&names),
-            "the 2 nodes used 17.0 s of CPU time in 10.0 s, on 2 CPUs, and kept n1 waiting for a \
-             total of 1.5 s"
+            "the 2 nodes used 17.0 s of CPU time in 10.0 s, on 2 CPUs, and waited for a CPU for a \
+             total of 2.0 s"
         );
     }
 

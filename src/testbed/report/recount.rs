@@ -36,6 +36,9 @@ pub fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<Explai
     // counts are added only afterwards.
     let mut result = RunResult::new(options, counts, Verdict::default());
     result.counts.kinds = kinds;
+
+    // A long problem loses its end, but this one ends with a dead node's last lines.
+    result.problems[0].text = reason.to_owned();
     Ok(result.into())
 }
 

@@ -49,6 +49,8 @@ pub struct Story {
     pub is_warm: bool,
     /// Whether every running node must end up with all values.
     pub expects_all: bool,
+    /// Whether it passes even if a `read` step times out, as in the stories of `torture`.
+    pub may_reads_fail: bool,
     /// The steps, in chronological order.
     pub actions: Vec<(Instant, Action)>,
     /// The source text.

@@ -109,6 +109,7 @@ impl Story {
             has_journals: false,
             is_warm: false,
             expects_all: false,
+            may_reads_fail: false,
             actions: Vec::new(),
             text: text.into(),
         }

@@ -73,7 +73,7 @@ pub fn check_options(options: &Options) -> Result<(), Failure> {
         (options.rules.strict, "--strict"),
         (options.output.verbose, "--verbose"),
         (faults.kind.is_some(), "--nemesis-kind"),
-        (options.rules.quirks.is_some(), "--accidents"),
+        (options.rules.quirks.is_some(), "--quirks"),
     ];
     let unsupported: Vec<&str> = testbed_only
         .into_iter()

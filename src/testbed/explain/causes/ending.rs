@@ -96,7 +96,8 @@ fn check_final_reads(story: &Story, run: &Recorded<'_>, problems: &mut Vec<Findi
     if !missing.is_empty() {
         lead_with_final_reads(story, problems, missing.join("; "));
     } else if problems.is_empty() {
-        problems.extend(find_hang(run).map(|text| Finding::new(FindingKind::NoReply, text)));
+        let hang = find_hang(story, run);
+        problems.extend(hang.map(|text| Finding::new(FindingKind::NoReply, text)));
     }
 }
 
@@ -119,7 +120,7 @@ fn replace_problems(problems: &mut Vec<Finding>, finding: Finding) {
 
 /// Adds `text`, which says what is wrong with the final reads, in place of the checker's problems
 /// that would only repeat it.
-fn lead_with_final_reads(story: &Story, problems: &mut Vec<Finding>, text: String) {
+fn lead_with_final_reads(story: &Story, problems: &mut Vec<Finding>, mut text: String) {
     let is_excess = |problem: &Finding| match problem.source {
         Source::Rule { check, .. } => check.is_one_of(&[AnomalyKind::ExcessSum]),
         _ => false,
@@ -129,6 +130,14 @@ fn lead_with_final_reads(story: &Story, problems: &mut Vec<Finding>, text: Strin
     } else {
         FindingKind::MissingData
     };
+
+    // Silent nodes may be waiting for a topology, which a counter does not get.
+    let silence = problems
+        .iter()
+        .find(|it| it.kind == FindingKind::NoReplication);
+    if let Some(silence) = silence.filter(|_| story.subject() == Subject::Counter) {
+        text += &format!("; {}", silence.text);
+    }
 
     // A log's checker says more than which messages are missing.
     if !story.is_log() {
@@ -166,11 +175,12 @@ pub fn had_fault(run: &Recorded<'_>) -> bool {
 }
 
 /// Describes the first request that timed out in a fault-free run.
-fn find_hang(run: &Recorded<'_>) -> Option<String> {
+fn find_hang(story: &Story, run: &Recorded<'_>) -> Option<String> {
     if had_fault(run) {
         return None;
     }
-    let hung = run.operations.iter().find(|each| {
+    let is_required = |it: &&Operation<'_>| !(story.may_reads_fail && it.kind == "read");
+    let hung = run.operations.iter().filter(is_required).find(|each| {
         each.outcome != Completion::Ok && matches!(run.find_exchange(each), Some((_, None)))
     })?;
     let (node, at) = (&run.nodes[hung.node?], seconds(hung.begun.time));
@@ -178,6 +188,17 @@ fn find_hang(run: &Recorded<'_>) -> Option<String> {
     Some(format!(
         "{node} did not reply within {timeout:.0} s to the {} at {at}",
         hung.kind
+    ))
+}
+
+/// Describes the first read that got an error or no reply.
+pub fn find_failed_read(run: &Recorded<'_>) -> Option<String> {
+    let mut operations = run.operations.iter();
+    let read = operations.find(|it| it.kind == "read" && it.outcome != Completion::Ok)?;
+    let (node, at) = (&run.nodes[read.node?], seconds(read.begun.time));
+    Some(format!(
+        "at {at} a read on {node} {}",
+        describe_failure(run, Some(read))
     ))
 }
 

@@ -25,7 +25,7 @@ use crate::nodes::cpu;
 use crate::nodes::stalls::{LONG_DELAY, explains_timeout};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, Unread};
-use crate::support::words::{abridge, duration, plural, seconds};
+use crate::support::words::{abridge, duration, list, plural, seconds};
 use crate::workloads::{FindingKind, Mark};
 
 /// How many requests must go unanswered before a node is reported.
@@ -167,14 +167,36 @@ fn examine_replies(run: &Recorded<'_>) -> Vec<Silence> {
     let exchanges = OnceCell::new();
     let requests = |node| Requests::new(run, &exchanges, node);
     let mut silences: Vec<Silence> = if run.unread.is_empty() {
-        (0..run.nodes.len())
-            .filter_map(|node| requests(node).find_silence())
-            .collect()
+        examine_nodes((0..run.nodes.len()).map(requests))
     } else {
         let explain = |unread: &Unread| requests(unread.node).explain_unread(unread);
         run.unread.iter().map(explain).collect()
     };
     silences.sort_by_key(|silence| silence.since);
+    silences
+}
+
+/// Finds each node's silence. If one is reported for its timeouts, the nodes with too few for a
+/// report of their own are named too, so that the blame does not fall on one of many.
+fn examine_nodes<'a>(nodes: impl Iterator<Item = Requests<'a>>) -> Vec<Silence> {
+    let (mut silences, mut others) = (Vec::new(), Vec::new());
+    for node in nodes {
+        match node.find_silence() {
+            Some(silence) => silences.push(silence),
+            None if node.unexcused().next().is_some() => others.push(node),
+            None => {}
+        }
+    }
+
+    let has_gaps = |it: &Silence| it.explanation.failure == Some(Symptom::Gaps.failure());
+    if silences.iter().any(has_gaps) {
+        silences.extend(others.iter().filter_map(Requests::describe_gaps));
+    } else if !others.is_empty() {
+        let names = list(others.iter().map(|node| node.name));
+        for silence in &mut silences {
+            silence.explanation.conclusion += &format!(" Requests to {names} timed out too.");
+        }
+    }
     silences
 }
 
@@ -684,27 +706,38 @@ impl<'a> Requests<'a> {
         (text, [last].into_iter().chain(next).collect())
     }
 
-    /// Detects a node that left many requests of one type unanswered: "n0's clients timed out on 3
-    /// of 10 read requests." The type is that of the first unexcused timeout.
+    /// Detects a node that left many requests of one type unanswered. The type is that of the first
+    /// unexcused timeout.
     fn find_gaps(&self) -> Option<Silence> {
-        let first = self.unexcused().next()?;
-        let kind = first.message.kind();
-        let same_kind = || self.all.iter().filter(|each| each.message.kind() == kind);
-        let total = same_kind().count();
-        let unexcused = same_kind().filter(|each| each.is_unexcused).count();
+        let kind = self.unexcused().next()?.message.kind();
+        let total = self.of_kind(kind).count();
+        let unexcused = self.of_kind(kind).filter(|each| each.is_unexcused).count();
         if unexcused < MIN_UNANSWERED || (unexcused as f64) < total as f64 * MIN_SHARE {
             return None;
         }
+        self.describe_gaps()
+    }
+
+    fn of_kind(&self, kind: &str) -> impl Iterator<Item = &Request<'a>> {
+        self.all.iter().filter(move |it| it.message.kind() == kind)
+    }
+
+    /// Counts the timeouts, however few: "n0's clients timed out on 3 of 10 read requests."
+    fn describe_gaps(&self) -> Option<Silence> {
+        let first = self.unexcused().next()?;
+        let kind = first.message.kind();
+        let total = self.of_kind(kind).count();
 
         // For comparison, show the last such request that got a reply before the first timeout.
-        let last_answered = same_kind()
+        let last_answered = self
+            .of_kind(kind)
             .filter(|each| each.message.sent < first.message.sent)
             .filter(|each| each.reply.is_some())
             .max_by_key(|each| each.reply.map(|reply| reply.sent));
         let requests: Vec<&Request<'a>> = last_answered.into_iter().chain([first]).collect();
 
         let name = self.name;
-        let timeouts = same_kind().filter(|each| each.is_unanswered).count();
+        let timeouts = self.of_kind(kind).filter(|each| each.is_unanswered).count();
         let text = format!("{name}'s clients timed out on {timeouts} of {total} {kind} requests.");
         Some(Silence {
             is_total: false,

@@ -8,8 +8,8 @@ use std::time::Duration;
 use crate::nodes::stalls::LONG_DELAY;
 use crate::recording::reader::{Message, Party, Recorded};
 
-/// The longest time from a line's arrival to a reply that this line may have set off.
-const MAX_REACTION: Duration = Duration::from_millis(50);
+/// The longest time from a line's arrival to a message that this line may have set off.
+pub(super) const MAX_REACTION: Duration = Duration::from_millis(50);
 
 /// A late reply that directly followed an unrelated line, after a long time without input.
 pub(super) struct Wakeup<'a> {

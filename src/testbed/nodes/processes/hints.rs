@@ -25,9 +25,24 @@ pub fn is_plain_script(program: &Path) -> bool {
     is_text && !start.starts_with(b"#!") && !start.starts_with(b"\xef\xbb\xbf#!")
 }
 
-/// Suggests building `program` first if it is source code in a compiled language. A file with a
-/// `#!` line is a script, whatever its extension.
+/// Says what to pass instead of `program`, if it is bytecode or needs compiling. A file with a `#!`
+/// line is a script, whatever its extension.
 pub fn build_hint(program: &Path) -> Option<String> {
+    suggest_start_script(program).or_else(|| suggest_compiling(program))
+}
+
+fn suggest_start_script(program: &Path) -> Option<String> {
+    let command = match &*program.extension()?.to_str()?.to_ascii_lowercase() {
+        "jar" => "java -jar",
+        "class" => "java",
+        "dll" => "dotnet",
+        _ => return None,
+    };
+    let text = format!("it needs a start script that runs it with `{command}`; pass that to --bin");
+    (!read_header(program).starts_with(b"#!")).then_some(text)
+}
+
+fn suggest_compiling(program: &Path) -> Option<String> {
     const BINARY: &str = "the binary";
     const LAUNCHER: &str = "a script that starts it";
     let (language, tool, result) = match program.extension()?.to_str()? {

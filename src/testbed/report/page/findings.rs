@@ -11,6 +11,8 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
     warnings.extend(result.warnings());
 
     let mut remarks = result.notes();
+    remarks.extend(result.describe_rejected_cas(result.options.output.verbose));
+    remarks.extend(result.why_unexplained.clone());
     if result.fails() {
         remarks.extend(result.describe_stuck_goroutines());
         remarks.extend(result.describe_logged_error());

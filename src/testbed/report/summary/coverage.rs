@@ -4,13 +4,9 @@ use std::time::Duration;
 
 use crate::explain::ExplainedRun;
 use crate::run::options::Job;
-use crate::run::result::Fault;
-use crate::support::words::{duration, plural};
+use crate::support::words::{duration, plural, was_or_were};
 use crate::workloads::entry;
 use crate::world::nemesis::FaultType;
-
-/// How many hops a value may take to reach a cut. Opposite corners of 25 nodes' grid are 8 apart.
-const MAX_HOPS: u32 = 8;
 
 impl ExplainedRun {
     /// Warns of a low rate, and of faults that hit too little.
@@ -44,7 +40,8 @@ impl ExplainedRun {
         is_missing.then(|| text.into())
     }
 
-    /// Warns if partitions were requested, but none separated any nodes, or no write met one.
+    /// Warns if partitions were requested, but none separated any nodes, dropped a message or met
+    /// a write.
     fn describe_harmless_partitions(&self) -> Option<String> {
         let (options, counts) = (&self.options, &self.counts);
         if counts.is_minority_unwritten {
@@ -69,21 +66,32 @@ impl ExplainedRun {
             ));
         }
 
-        let is_tested = counts.separations().any(|it| self.has_stopped_value(it));
-        let text = "no value came early enough in a partition to need retransmission; raise \
-                    --rate or --nemesis-interval";
-        (entry(options.workload).is_set && !is_tested).then(|| text.into())
+        if !entry(options.workload).is_set || self.fails() {
+            return None;
+        }
+        let fact = if !counts.has_write_in_partition {
+            "no write was requested during any partition"
+        } else if !counts.has_drop_in_partition {
+            "the partitions dropped no message"
+        } else {
+            return None;
+        };
+        Some(fact.into())
     }
 
-    /// Whether a value was written during this `separation`, in time to reach the cut. A later one
-    /// may just be in flight until the partition heals.
-    fn has_stopped_value(&self, separation: &Fault) -> bool {
-        let hops = MAX_HOPS.min(self.options.nodes.count as u32 - 1);
-        let trip = self.options.network.latency * hops;
-
-        let writes = &self.counts.writes;
-        let first = writes.get(writes.partition_point(|&at| at < separation.start));
-        first.is_some_and(|&at| separation.end.is_none_or(|end| at + trip < end))
+    /// Warns that messages were dropped in a run of transactions, where only the final reads of a
+    /// strict run would notice a write that never arrived.
+    pub(super) fn describe_unchecked_copies(&self) -> Option<String> {
+        let (options, dropped) = (&self.options, self.counts.server.dropped as usize);
+        let is_unchecked = options.consistency().is_some() && !options.is_strict();
+        (is_unchecked && dropped > 0 && self.has_verdict()).then(|| {
+            format!(
+                "{} {} dropped, and nothing checked that the nodes' copies agree afterwards; \
+                 `test --strict` does",
+                plural(dropped, "message"),
+                was_or_were(dropped)
+            )
+        })
     }
 
     /// Warns if nodes were killed, but only before the first write.

@@ -3,6 +3,7 @@
 use super::Layout;
 use super::text::{nonzero, plural_name};
 use crate::explain::ExplainedRun;
+use crate::run::options::Job;
 use crate::support::words::plural;
 use crate::workloads::{Role, quantile};
 
@@ -106,6 +107,20 @@ impl ExplainedRun {
             text += &layout.sentence(&note);
         }
         text
+    }
+
+    /// A sentence for each service that has rejected a `cas`, if the screen `is_verbose`. Challenge
+    /// 5c asks for fewer of those, so it always shows them, even if there are none left.
+    pub fn describe_rejected_cas(&self, is_verbose: bool) -> Vec<String> {
+        let is_goal = self.options.job == Job::Challenge("5c");
+        let services = self.counts.cas_calls.iter();
+        services
+            .filter(|(_, calls)| is_goal || (is_verbose && calls.failed > 0))
+            .map(|(service, calls)| {
+                let all = plural(calls.all() as usize, "cas call");
+                format!("{service} rejected {} of {all}", calls.failed)
+            })
+            .collect()
     }
 }
 

@@ -20,6 +20,7 @@ impl ExplainedRun {
                     sentence
                 });
             }
+            paragraphs.extend(self.why_unexplained.iter().map(|it| layout.indented(it)));
             paragraphs.push(self.show_violations(layout));
             paragraphs.push(self.findings_in_stderr(layout));
         }

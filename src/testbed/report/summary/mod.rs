@@ -1,5 +1,6 @@
 //! The [result](crate::run::result) of a run as text and as JSON.
 
+mod conditions;
 mod coverage;
 mod details;
 mod evidence;

@@ -69,8 +69,8 @@ impl ExplainedRun {
         format!("{}: {summary}", self.outcome().label())
     }
 
-    /// The warnings, beginning with the one about `stalls`, and a `problem:` line for each reason
-    /// but the verdict's.
+    /// The warnings, beginning with the one about `stalls`, any rejected `cas` calls, and a
+    /// `problem:` line for each reason but the verdict's.
     pub fn list_problems(&self, stalls: Option<String>, layout: Layout) -> String {
         let mut warnings = Vec::from_iter(stalls);
         warnings.extend(self.warnings());
@@ -80,6 +80,13 @@ impl ExplainedRun {
         let hidden = self.list_hidden_warnings(layout);
         warnings.retain(|warning| !hidden.contains(warning));
         let mut text: String = warnings.iter().map(|it| layout.warning(it)).collect();
+
+        // A verbose timeline ends with these counts too.
+        let has_timeline = self.fails() && self.causes.iter().any(|it| it.timeline.is_some());
+        if !(layout.is_verbose && has_timeline) {
+            let rejections = self.describe_rejected_cas(layout.is_verbose);
+            text.extend(rejections.iter().map(|it| layout.sentence(it)));
+        }
 
         let (_, problems) = self.reasons();
         let style = self.outcome().style();
@@ -111,13 +118,14 @@ impl ExplainedRun {
         text
     }
 
-    /// What follows a failure's verdict: whether Maelstrom would disagree, and how to trace it.
+    /// What follows the verdict: whether Maelstrom would disagree, and how to trace a failure.
     pub(super) fn suggest_commands(&self, layout: Layout) -> String {
+        let mut text = self.suggest_quirks(layout).unwrap_or_default();
         if !self.fails() {
-            return String::new();
+            return text;
         }
 
-        let mut text = self.compare_with_maelstrom(layout).unwrap_or_default();
+        text.extend(self.compare_with_maelstrom(layout));
         let causes = self.causes_to_show().into_iter();
         let commands = causes
             .map(|(_, cause)| &cause.command)

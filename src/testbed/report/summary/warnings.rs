@@ -25,6 +25,7 @@ impl ExplainedRun {
         warnings.extend(self.counts.unfinished_line.clone());
         warnings.extend(self.describe_flood());
         warnings.extend(self.describe_excess_messages());
+        warnings.extend(self.describe_cpu_waits());
 
         if !fails {
             for (_, cause) in self.causes_to_show() {
@@ -47,6 +48,7 @@ impl ExplainedRun {
             warnings.extend(self.warn_about_stricter_rules());
             warnings.extend(self.describe_endless_retransmissions());
             warnings.extend(self.describe_missing_last_partition());
+            warnings.extend(self.describe_unchecked_copies());
         }
         warnings.extend(self.describe_failed_requests());
         warnings.extend(self.describe_nodes_without_clients());

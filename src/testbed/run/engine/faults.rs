@@ -454,6 +454,7 @@ impl Engine<'_> {
         why: DropReason,
     ) -> Result<(), Failure> {
         self.counts.server.dropped += 1;
+        self.counts.has_drop_in_partition |= why == DropReason::Partition;
         self.host.handle_drop(id, timing, why);
         let is_copy = timing.is_copy();
         self.recording

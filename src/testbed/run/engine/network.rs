@@ -11,6 +11,7 @@ use super::events::{Packet, Queued, Trip};
 use super::floods::Sent;
 use super::inbox::Arrival;
 use super::lines::{invalid_line, malformed};
+use super::replies::type_of;
 use super::requests::{write_fields, write_members};
 use super::transport::MAX_IN_FLIGHT;
 use super::{Engine, Phase};
@@ -299,6 +300,19 @@ impl Engine<'_> {
             // As in Maelstrom, this is null if the request has no `msg_id`.
             message.value("in_reply_to", body.get("msg_id").unwrap_or(&Json::Null));
         });
+
+        if type_of(body) == Some("cas") {
+            let calls = self
+                .counts
+                .cas_calls
+                .entry(services::NAMES[service])
+                .or_default();
+            if reply.iter().any(|(name, _)| *name == "code") {
+                calls.failed += 1;
+            } else {
+                calls.ok += 1;
+            }
+        }
 
         let reply_id = self.transport.upcoming_id();
         self.transmit_service_reply(now, &request, line)?;

@@ -213,7 +213,7 @@ impl Engine<'_> {
         counts.latency.push(now - operation.begun.time);
         self.last_partition.handle_ok(now, operation);
         if operation.is_write() {
-            self.counts.writes.push(now);
+            self.counts.first_write.get_or_insert(now);
         }
 
         // If the nodes hold a set of integers, the history also lists those that a read returned.

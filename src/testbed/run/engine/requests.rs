@@ -209,7 +209,10 @@ impl Engine<'_> {
         let node = self.clients.node_of(client);
         self.last_partition.handle_begin(node, operation);
         if !self.load.profile().kinds().any(Kind::may_write) {
-            self.counts.writes.push(operation.begun.time);
+            self.counts.first_write.get_or_insert(operation.begun.time);
+        }
+        if operation.is_write() && !self.transport.partition().is_empty() {
+            self.counts.has_write_in_partition = true;
         }
         self.counts.ops += 1;
         self.counts.of(operation.kind).begun += 1;

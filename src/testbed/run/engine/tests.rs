@@ -149,8 +149,8 @@ fn quirks_make_requests_wait_behind_delayed_messages() {
         let latency = &run_echo(&words).kinds[0].latency;
         latency.iter().max().unwrap().as_millis()
     };
-    assert_eq!(slowest("--accidents no"), 200);
-    let slowest = slowest("--accidents yes");
+    assert_eq!(slowest("--quirks no"), 200);
+    let slowest = slowest("--quirks yes");
     assert!(
         (220..=400).contains(&slowest),
         "expected the slowest request to take 220 to 400 ms, got {slowest}"
@@ -223,7 +223,7 @@ fn lww_kv_diverges_only_with_all_quirks() {
             .filter(|reply| reply.iter().any(|(field, _)| *field == "code"))
             .count()
     };
-    assert!((70..130).contains(&misses("--accidents yes")));
+    assert!((70..130).contains(&misses("--quirks yes")));
     assert!(misses("--bin node") < 15 && misses("") < 15);
 }
 
@@ -233,7 +233,7 @@ fn a_pause_excuses_a_late_reply_except_with_all_quirks() {
         let words = "--bin node --node-count 2 --rate 5 --time-limit 60 --nemesis pause";
         run_echo(&format!("{words} {quirks}")).unread_nodes
     };
-    unread_nodes("--accidents yes")[0]
+    unread_nodes("--quirks yes")[0]
         .text
         .assert_contains("a pause delayed the reply");
     assert!(unread_nodes("").is_empty());

@@ -102,4 +102,7 @@ pub struct OutputOptions {
     pub typed: Vec<String>,
     /// Whether the user gave any argument but `--seed`, `--virtual` and `--verbose`.
     pub has_settings: bool,
+    /// Whether this is the star's run in a command that measures both nodes. That command has
+    /// chosen its options, and not the user.
+    pub is_beside_full_node: bool,
 }

@@ -237,7 +237,7 @@ impl Options {
 
     /// Whether the run also imitates the quirks that can fail a correct node: `lww-kv` never
     /// converges, and a late reply silences a node even if a pause delayed it. This requires an
-    /// explicit `--accidents yes`.
+    /// explicit `--quirks yes`.
     pub fn has_all_quirks(&self) -> bool {
         self.rules.quirks == Some(true)
     }

@@ -44,6 +44,22 @@ impl Options {
         caller::adapt_text("./run.sh ") + &join(words.into_iter().map(caller::quote), " ")
     }
 
+    /// The `efficient` command with this run's program and typed options, and Maelstrom's quirks.
+    pub fn efficient_with_quirks(&self) -> String {
+        let mut options = self.clone();
+        options.job = Job::Efficient;
+
+        let typed = &mut options.output.typed;
+        if let Some(at) = typed.iter().position(|word| word == "--quirks") {
+            typed.drain(at..at + 2);
+        }
+        if let Some(at) = typed.iter().position(|word| word == "--bin") {
+            typed[..at + 2].rotate_right(2);
+        }
+        typed.extend(["--quirks", "yes"].map(String::from));
+        options.command_line()
+    }
+
     /// The run's directory, relative to the store.
     pub fn directory(&self) -> String {
         match self.job {

@@ -48,7 +48,7 @@ pub const OPTIONS: &[Spec] = &[
     Spec::value("--quiet"),
     Spec::value("--availability"),
     Spec::flag("--strict"),
-    Spec::value("--accidents"),
+    Spec::value("--quirks"),
     Spec::flag("--maelstrom"),
     Spec::flag("--log-stderr"),
     Spec::flag("--log-net-send"),
@@ -122,7 +122,7 @@ impl Options {
             }
             "--bin" => self.nodes.bin = Some(Program::identify(arg.text()?)?),
             "--strict" => self.rules.strict = true,
-            "--accidents" => self.rules.quirks = Some(arg.one_of([("yes", true), ("no", false)])?),
+            "--quirks" => self.rules.quirks = Some(arg.one_of([("yes", true), ("no", false)])?),
 
             // The output.
             "--log-net-send" => self.output.log_net_send = true,

@@ -199,14 +199,21 @@ pub struct Counts {
     /// Messages to and from the load's clients, including `init` and `topology`.
     pub client_messages: u64,
     pub server: ServerMessages,
+    /// How the nodes' `cas` calls ended, by the name of the service.
+    pub cas_calls: BTreeMap<&'static str, Outcomes>,
     /// How many server messages the busiest node sent and received.
     pub busiest_node: u64,
     /// Link counters from `stats`, summed by name; empty if the nodes do not support it.
     pub links: BTreeMap<String, i64>,
     /// In chronological order.
     pub faults: Vec<Fault>,
-    /// When each write succeeded. In a workload without writes, when each request was sent.
-    pub writes: Vec<Instant>,
+    /// When the first write succeeded. In a workload without writes, when the first request was
+    /// sent.
+    pub first_write: Option<Instant>,
+    /// Whether any write was requested while a link was cut.
+    pub has_write_in_partition: bool,
+    /// Whether a cut link dropped any message.
+    pub has_drop_in_partition: bool,
     /// Whether no write was sent to the nodes that the last partition cut off.
     pub is_minority_unwritten: bool,
     /// For each (source, destination), the first and last retransmission since the quiet period
@@ -272,7 +279,7 @@ impl Counts {
         let has_separation = self.separations().next().is_some();
         let has_hit = |fault: &&Fault| match fault_type {
             FaultType::Partition => has_separation && fault.shape != Some(Shape::Links(0)),
-            FaultType::Kill => self.writes.first().is_some_and(|&at| at < fault.start),
+            FaultType::Kill => self.first_write.is_some_and(|at| at < fault.start),
             FaultType::Pause => !fault.nodes.is_empty(),
         };
 

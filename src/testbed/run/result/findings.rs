@@ -224,18 +224,16 @@ pub fn find_silence(options: &Options, counts: &Counts) -> Option<Finding> {
     }
 
     // Nodes that have handled no request have had nothing to replicate.
-    let kind = if counts
-        .kinds_with(Role::Required)
-        .any(KindCounts::never_succeeded)
-    {
-        FindingKind::NoReply
+    let text = "the nodes sent no messages, so nothing was replicated";
+    let mut required = counts.kinds_with(Role::Required);
+    Some(if required.any(KindCounts::never_succeeded) {
+        Finding::new(FindingKind::NoReply, text)
+    } else if options.is_broadcast() {
+        Finding::new(FindingKind::NoReplication, text)
     } else {
-        FindingKind::NoReplication
-    };
-    Some(Finding::new(
-        kind,
-        "the nodes sent no messages, so nothing was replicated",
-    ))
+        let peers = "this workload has no topology: their peers are in init's node_ids";
+        Finding::new(FindingKind::NoReplication, format!("{text}; {peers}"))
+    })
 }
 
 /// One finding for each kind of reply that Maelstrom's clients reject or cannot use.

@@ -159,16 +159,27 @@ pub fn blame_flag(specs: &[Spec], args: &[String], word: &str) -> Option<UsageEr
     Some(unexpected_value(flag.long, word))
 }
 
+/// The error for a stray `word` in `args`, if it names a program. A program after `--maelstrom`
+/// is more likely Maelstrom itself.
+pub fn suggest_bin(specs: &[Spec], args: &[String], word: &str) -> Option<UsageError> {
+    let is_program = Path::new(word).is_file() || ["star", "flood"].contains(&word);
+    let is_maelstrom = args.windows(2).any(|pair| pair == ["--maelstrom", word]);
+    if !is_program || is_maelstrom || find_option(specs, "--bin").is_none() {
+        return None;
+    }
+
+    let program = caller::quote(word);
+    Some(UsageError(format!(
+        "unexpected argument '{word}': did you mean --bin {program}?"
+    )))
+}
+
 /// The error for a stray positional `word` in `args`.
 pub fn unexpected_word(specs: &[Spec], args: &[String], word: &str) -> UsageError {
-    let is_program = find_option(specs, "--bin").is_some() && Path::new(word).is_file();
     UsageError(if word.trim().is_empty() {
         format!("unexpected argument '{word}'{STRAY_SPACE_HINT}")
-    } else if let Some(UsageError(text)) = blame_flag(specs, args, word) {
-        text
-    } else if is_program {
-        let program = caller::quote(word);
-        format!("unexpected argument '{word}': did you mean --bin {program}?")
+    } else if let Some(error) = suggest_bin(specs, args, word).or(blame_flag(specs, args, word)) {
+        error.0
     } else {
         format!(
             "unexpected argument '{word}': options begin with -- and take at most one value; \

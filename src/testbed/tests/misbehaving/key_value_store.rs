@@ -82,7 +82,7 @@ fn stores_that_lose_data_get_the_expected_verdicts() {
 fn run_with_partitions(variant: Variant, seed: u64) -> (Verdict, u64) {
     let line = format!(
         "-w lin-kv --rate 100 --time-limit 20 --latency 10 --nemesis partition \
-         --nemesis-interval 2 --bin store --accidents no --seed {seed}"
+         --nemesis-interval 2 --bin store --quirks no --seed {seed}"
     );
     let options = Options::new(Job::Test).with(&words(&line)).unwrap();
     let run = run_nodes(&options, move || Store::start(variant));

@@ -40,7 +40,7 @@ const CASES: &[Case] = &[
             .passes_with(&[
                 "warning: requests to n1: n1 replied to ",
             ]).slow(),
-            strict("n1", "partition --accidents no --time-limit 7 --rate 100").fails_with(&[
+            strict("n1", "partition --quirks no --time-limit 7 --rate 100").fails_with(&[
                 " when the client had already given up; Maelstrom would stop reading its output",
             ]).slow(),
         ],

@@ -15,8 +15,8 @@ const CASES: &[Case] = &[
                 "n1 sent a second init_ok to c* (the client that sent init), which had closed",
                 "a closed client",
             ]),
-            maelstrom("n1", "efficient --accidents no").passes_with(&["n1 sent a second init_ok"]),
-            strict("n1", "efficient --accidents no").fails_with(&["n1 sent a second init_ok"]),
+            maelstrom("n1", "efficient --quirks no").passes_with(&["n1 sent a second init_ok"]),
+            strict("n1", "efficient --quirks no").fails_with(&["n1 sent a second init_ok"]),
         ],
     },
     Case {

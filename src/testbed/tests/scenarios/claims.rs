@@ -1,13 +1,16 @@
 //! A verdict claims only what its run has tested, whatever the options.
 //!
 //! The flood misses both challenges and never retries, and the star does not survive a restart. So
-//! a run that says otherwise has tested too little, and must admit it.
+//! a run that says otherwise has tested too little, and must admit it. The exception is a flood
+//! that got every value through by another route, although a partition dropped messages.
 
 use std::ops::Range;
 
 use crate::explain::ExplainedRun;
+use crate::nodes::program::Program;
 use crate::recording::writer::Recording;
 use crate::report::summary::Layout;
+use crate::run::options::Job;
 use crate::run::{ProgressLine, run_virtual};
 use crate::support::rng::Rng;
 use crate::test_size::full_or_reduced;
@@ -72,9 +75,11 @@ fn check_claims(seeds: Range<u64>) {
         let run = run(&line);
 
         let verdict = run.verdict_line();
+        let is_lucky = run.counts.server.dropped > 0 && run.counts.has_write_in_partition;
+        let is_untested_flood = line.contains("flood") && !is_lucky;
         let has_survived = verdict
             .split_once(" despite ")
-            .is_some_and(|(_, faults)| faults.contains("kill") || line.contains("flood"));
+            .is_some_and(|(_, faults)| faults.contains("kill") || is_untested_flood);
         let warnings = run.warnings().concat();
         let admits = ["had a client", "partition", "killed"].map(|it| warnings.contains(it));
         if verdict.contains("meets") || (has_survived && !admits.contains(&true)) {
@@ -135,7 +140,7 @@ fn only_the_load_and_the_cluster_can_differ_from_the_challenges() {
         Vec::from_iter(differences.into_iter().map(|(name, _)| name))
     };
     for free in [
-        "--seed 3 --topology line --virtual --accidents yes -- --hubs 2",
+        "--seed 3 --topology line --virtual --quirks yes -- --hubs 2",
         "--concurrency 25 --maelstrom",
     ] {
         assert!(names(free).is_empty(), "with {free}");
@@ -184,14 +189,48 @@ fn the_default_seed_has_a_kill_that_hits() {
 #[test]
 fn partitions_that_no_value_meets_get_a_warning() {
     let args = "--nemesis partition --node-count 2 --bin flood";
-    for untested in [
-        "--time-limit 20 --nemesis-interval 0.3 --rate 0.2",
-        "--time-limit 5 --latency 6000",
+    for (untested, warning) in [
+        (
+            "--time-limit 20 --nemesis-interval 0.3 --rate 0.2",
+            "no write was requested",
+        ),
+        ("--time-limit 5 --latency 6000", "dropped no message"),
     ] {
         let run = run(&format!("test -w broadcast {args} {untested}"));
         assert!(run.passes(), "with {untested}");
-        screen(&run).assert_contains("warning: no value came early");
+        screen(&run).assert_contains(warning);
     }
+}
+
+#[test]
+fn partitions_that_drop_values_get_no_warning_on_a_slow_network() {
+    let run = run("partition --bin star --node-count 9 --rate 10 --latency 1000");
+    assert!(run.passes() && run.counts.server.dropped > 0);
+    assert_eq!(run.warnings(), [""; 0]);
+}
+
+#[test]
+fn unchecked_copies_get_a_warning_if_messages_were_dropped() {
+    let mut run = run(&format!("test -w txn-rw-register {SMALL} --loss 0.1"));
+    screen(&run).assert_lacks("--strict");
+
+    // Only a user's node runs without the strict rules.
+    run.result.options.nodes.bin = Some(Program::resolve("./node"));
+    screen(&run).assert_contains("--strict");
+    run.result.counts.server.dropped = 0;
+    screen(&run).assert_lacks("--strict");
+}
+
+#[test]
+fn only_5c_shows_rejected_cas_calls_without_verbose() {
+    let mut run = run(&format!("test -w kafka {SMALL}"));
+    let calls = run.result.counts.cas_calls.entry("lin-kv").or_default();
+    (calls.ok, calls.failed) = (7, 3);
+
+    run.text().assert_contains("3 of 10 cas");
+    screen(&run).assert_lacks("3 of 10 cas");
+    run.result.options.job = Job::Challenge("5c");
+    screen(&run).assert_contains("3 of 10 cas");
 }
 
 #[test]

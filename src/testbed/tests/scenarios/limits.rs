@@ -122,7 +122,7 @@ fn run_with_delay(wire_ms: u64) -> ExplainedRun {
 
 #[test]
 fn waiting_in_a_simulated_inbox_is_not_the_testbeds_delay() {
-    let args = "--bin flood --topology line --accidents yes --latency-dist exponential";
+    let args = "--bin flood --topology line --quirks yes --latency-dist exponential";
     let options = parse_run(&format!("efficient --virtual --time-limit 2 {args}"));
     in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
@@ -277,4 +277,67 @@ fn a_challenge_that_only_the_maximum_misses_is_explained_too() {
     });
     run.missed_limits[0].assert_contains(" is typical: ");
     run.missed_limits[1].assert_contains(" slowest");
+}
+
+#[test]
+fn a_missed_latency_gives_the_waits_for_a_cpu_once() {
+    for (latency, used, waited, mentions) in [
+        (700, 0, 200, 1),
+        (700, 1, 200, 1),
+        (700, 0, 0, 0),
+        (300, 0, 200, 0),
+    ] {
+        for job in [Job::Efficient, Job::Test, Job::Challenge("3d")] {
+            let run = run_edited("--bin flood --topology tree4 --node-count 3", |result| {
+                let mut cpu = cpu_usage(used);
+                cpu.nodes[1].waited = Duration::from_millis(waited);
+                (result.counts.cpu, result.options.job) = (Some(cpu), job);
+                result.stable_latency = Some(Quantiles::from_array([latency; 5]));
+            });
+            let text = run.text();
+            assert_eq!(text.matches("waited for a CPU").count(), mentions, "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_star_within_a_hop_of_its_limit_gets_a_command_with_quirks() {
+    for (args, maximum, is_suggested) in [
+        ("--bin star", 700, true),
+        ("--bin star", 701, false),
+        ("--bin star", 599, false),
+        ("--bin star --accidents no", 700, false),
+        ("--bin star --quirks yes", 700, false),
+        ("--bin flood", 700, false),
+    ] {
+        let run = run_edited(&format!("--node-count 3 {args}"), |result| {
+            result.stable_latency = Some(Quantiles::from_array([0, 300, 300, 300, maximum]));
+        });
+        let text = run.text();
+        let command = text
+            .lines()
+            .find_map(|it| it.strip_prefix("quirks: ./run.sh "));
+        assert_eq!(command.is_some(), is_suggested, "{text}");
+
+        if let Some(again) = command.map(parse_run) {
+            assert!(again.has_quirks() && again.virtual_time);
+            assert_eq!(again.nodes.bin, run.options.nodes.bin);
+        }
+    }
+}
+
+#[test]
+fn a_failure_too_large_to_explain_says_why_and_names_trace() {
+    let options = parse_run("efficient --virtual --time-limit 1 --node-count 3 --loss 1");
+    let screen = in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+        let messages = fs::File::options()
+            .write(true)
+            .open(dir.join("messages.jsonl"));
+        messages.unwrap().set_len(120_000_000).unwrap();
+        ExplainedRun::new(result, dir).screen(Layout::FILE)
+    });
+    screen.evidence.assert_contains("120 MB");
+    screen.commands.assert_contains("./run.sh trace ");
 }

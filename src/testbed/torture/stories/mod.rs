@@ -42,7 +42,8 @@ pub fn for_workload(workload: Name) -> Vec<BuiltIn> {
         stories.collect()
     };
     let counter = files!(
-        "counter": "one", "twice", "each", "after", "stream", "long", "away", "unheard", "deaf"
+        "counter": "one", "twice", "each", "after", "between", "stream", "long",
+        "away", "unheard", "deaf"
     );
 
     match workload {
@@ -79,7 +80,9 @@ fn with_each_seed(name: &'static str, text: &str) -> [BuiltIn; COUNTER_SEEDS.len
 
 impl BuiltIn {
     fn parse(name: &'static str, text: &str) -> BuiltIn {
-        let parsed = text.parse().expect("built-in stories should be valid");
+        let mut parsed: Story = text.parse().expect("built-in stories should be valid");
+        // Maelstrom checks only the final reads.
+        parsed.may_reads_fail = true;
         BuiltIn { name, parsed }
     }
 
@@ -137,8 +140,8 @@ mod tests {
     fn every_story_has_expect_all_and_an_adjustable_final_wait() {
         for (workload, count) in [
             (Name::Broadcast, 7),
-            (Name::GCounter, 27),
-            (Name::PnCounter, 27),
+            (Name::GCounter, 30),
+            (Name::PnCounter, 30),
             (Name::Kafka, 6),
         ] {
             let stories = for_workload(workload);

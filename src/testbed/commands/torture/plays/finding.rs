@@ -225,6 +225,7 @@ fn find_warnings(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> 
         warn(signature.unwrap_or(story.name.into()), logged);
         warn("flood".into(), result.describe_flood());
         warn("stale commit".into(), ending::find_stale_commit(run));
+        warn("failed read".into(), ending::find_failed_read(run));
     }
     warnings
 }

@@ -15,6 +15,7 @@ use super::trace::DropCause;
 use super::{Arrival, Spread, conclude};
 use crate::explain::causes::Explanation;
 use crate::explain::causes::timeline::{Focus, shorten_json};
+use crate::explain::causes::wakeup::MAX_REACTION;
 use crate::recording::reader::{Message, Party, Unread, content};
 use crate::support::words::{article, duration, list, name_some, seconds, times};
 use crate::workloads::Mark;
@@ -291,6 +292,27 @@ impl<'a> Spread<'a> {
         ))
     }
 
+    /// Describes a sender whose `last` attempt to reach `node` came with its last input before the
+    /// final reads, and which then fell silent.
+    fn describe_last_wakeup(&self, node: usize, last: &Message<'_>) -> Option<String> {
+        let (src, _) = last.link()?;
+        let end = self.find_end(node).min(self.last_reads.get(&src)?.begun);
+        let traffic = &self.values.traffic;
+        let input = traffic.last_arrival(src, end)?;
+        let output = traffic.sent(src, None).iter().rfind(|it| it.sent < end)?;
+
+        let is_reaction =
+            (input..end).contains(&last.sent) && output.sent.time - input.time <= MAX_REACTION;
+        let was_running = self.run.next_kill(src, input).is_none();
+        (is_reaction && was_running).then(|| {
+            format!(
+                " {}'s last attempt came with the last request or message that it got, and it \
+                 then sent nothing to any node until the final reads.",
+                self.name(src)
+            )
+        })
+    }
+
     /// Describes a node that last `received` the value before it was `killed`.
     fn describe_forgotten(&self, node: usize, received: Mark, killed: Mark) -> String {
         // Later copies added nothing, so name the first one that this kill wiped out.
@@ -532,12 +554,16 @@ impl<'a> Spread<'a> {
             None => String::new(),
         };
 
+        let wakeup = self.describe_last_wakeup(node, last);
         let late_sender = self.describe_late_sender(node);
         if attempts.len() > 1 {
-            let (count, late_sender) = (times(attempts.len()), late_sender.unwrap_or_default());
+            let (count, silence) = (
+                times(attempts.len()),
+                wakeup.or(late_sender).unwrap_or_default(),
+            );
             return format!(
                 "{senders} sent it to {name} {count}, and none arrived; {subject} {past} the last \
-                 attempt, sent at {at}. No other had followed {by_end}{although}.{late_sender}"
+                 attempt, sent at {at}. No other had followed {by_end}{although}.{silence}"
             );
         }
 
@@ -547,7 +573,9 @@ impl<'a> Spread<'a> {
             (Some(count @ 2..), _) => {
                 format!(" None of the {count} dropped messages with values had been retried.")
             }
-            (None, Some((src, dest))) => self.describe_next(src, Some(dest), last.sent),
+            (None, Some((src, dest))) => {
+                wakeup.unwrap_or_else(|| self.describe_next(src, Some(dest), last.sent))
+            }
             _ => String::new(),
         };
         let context = late_sender.unwrap_or(context);

@@ -488,3 +488,28 @@ fn a_single_event_at_a_node_without_a_lane_is_shown() {
         trace.timeline().text(200).assert_lacks(": 1 other");
     }
 }
+
+#[test]
+fn says_if_the_last_attempt_came_with_the_senders_last_input() {
+    let run = r#"
+        100 c0 n0 broadcast 5
+        100 n0 n1 {"type":"gossip","value":5}
+        300 c0 n0 broadcast 6
+        300 n0 n1 loss {"type":"gossip","value":6}
+        400 c0 n0 read [[5,6]]
+        402 n0 n1 loss {"type":"gossip","value":6}
+        900 c0 n0 read [[5,6]]
+        900 c1 n1 read [[5,5]]
+    "#;
+    let fact = "came with the last request";
+    conclusion(run).assert_contains(fact);
+
+    // A timer caused the attempt, a later request caused none, or the node went on sending.
+    for (from, to) in [
+        ("402 n0", "600 n0"),
+        ("900 c0", "600 c0 n0 read [[5,6]]\n900 c0"),
+        ("900 c0", "600 n0 n2 {\"type\":\"ping\"}\n900 c0"),
+    ] {
+        conclusion(&run.replace(from, to)).assert_lacks(fact);
+    }
+}

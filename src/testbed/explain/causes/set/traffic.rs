@@ -46,6 +46,13 @@ impl<'a> Traffic<'a> {
         &sent[sent.partition_point(|message| message.sent <= since)..]
     }
 
+    /// When the last message reached `node` before `end`.
+    pub fn last_arrival(&self, node: usize, end: Mark) -> Option<Mark> {
+        let delivered = self.delivered.get(&node)?;
+        let count = delivered.partition_point(|message| message.arrived < Some(end));
+        delivered[..count].last()?.arrived
+    }
+
     /// The newest message that reached `node` after `start` and before `end`.
     pub fn newest_delivered(&self, node: usize, start: Mark, end: Mark) -> Option<&'a Message<'a>> {
         let delivered = self.delivered.get(&node)?;

@@ -26,7 +26,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "adds to one sum in seq-kv, and writes before it reads it",
         bug: Program(|| start(Counter::new(Variant::WriteBeforeRead))),
-        runs: &[strict(ALL, CHALLENGE_4).passes()],
+        runs: &[strict(ALL, CHALLENGE_4).passes_with(&["seq-kv rejected * of * cas calls"])],
     },
     Case {
         behaviour: "reads its sum from seq-kv only when a client requests it",

@@ -4,13 +4,11 @@
 //! - A node never lists an offset below one it has already acknowledged or listed.
 //! - By the end, it lists at least the highest offset that any node acknowledged.
 //! - It never lists an offset above the highest one that clients committed.
-//!
-//! Only the highest offsets are stored for each key: one per node, and two overall.
 
 use std::collections::BTreeMap;
 
 use super::{BEFORE_FIRST_OFFSET, Offsets};
-use crate::workloads::{AnomalyKind, Operation, Peak, Problems, Rule};
+use crate::workloads::{AnomalyKind, Mark, Operation, Peak, Problems, Rule};
 
 #[derive(Debug, Default)]
 pub struct Committed {
@@ -23,6 +21,8 @@ struct Commits {
     requested: Option<i64>,
     /// The highest offset acknowledged by any node.
     acknowledged: Option<i64>,
+    /// When `acknowledged` rose to each of its values.
+    rises: BTreeMap<i64, Mark>,
     /// For each node, the highest offset that it has acknowledged or listed.
     listed: BTreeMap<String, Option<Peak>>,
 }
@@ -38,11 +38,22 @@ impl Committed {
     pub fn handle_commit_ok(&mut self, commit: &Operation, offsets: &Offsets) {
         for (&key, &offset) in offsets {
             let commits = self.keys.entry(key).or_default();
-            commits.acknowledged = commits.acknowledged.max(Some(offset));
+            if Some(offset) > commits.acknowledged {
+                let [_, ended] = commit.marks();
+                commits.acknowledged = Some(offset);
+                commits.rises.insert(offset, ended);
+            }
+
             // A lower offset is fine here, since clients may commit in any order.
             let peak = commits.listed.entry(commit.node.clone()).or_default();
             let _ = Peak::update(peak, commit.marks(), offset);
         }
+    }
+
+    /// When a commit of this `offset` or a higher one was first acknowledged.
+    pub fn find_commit(&self, key: i64, offset: i64) -> Option<Mark> {
+        let (_, at) = self.keys.get(&key)?.rises.range(offset..).next()?;
+        Some(*at)
     }
 
     /// Checks and records the `offset` that a node listed as committed for `key`, in its reply to

@@ -272,7 +272,7 @@ impl KafkaChecker {
         let mut gaps = 0;
         for (&key, log) in &self.keys {
             if let Some(order) = self.orders.get(&key) {
-                order.check(key, log, &mut problems);
+                order.check(key, log, &self.committed, &mut problems);
             }
             log.check_rejected(key, &mut problems);
             log.measure_latencies(&mut verdict);

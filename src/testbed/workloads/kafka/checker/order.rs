@@ -20,10 +20,11 @@
 //! Positions are only known once the log is complete, so each *pair* of messages to compare is
 //! stored until the end of the run, with its *sighting*: the operations in which it first occurred.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use super::committed::Committed;
 use super::key::{Entry, KeyLog, message_name};
-use crate::workloads::{AnomalyKind, Contradiction, Operation, OperationId, Pair, Problems};
+use crate::workloads::{AnomalyKind, Contradiction, Mark, Operation, OperationId, Pair, Problems};
 
 /// A client's last messages, by key.
 #[derive(Debug, Default)]
@@ -47,7 +48,8 @@ pub struct Polled {
 pub struct Order {
     /// The messages to compare, and where each pair was first seen.
     pairs: BTreeMap<MessagePair, Sighting>,
-    starts: BTreeSet<Start>,
+    /// The replies that started at another offset, and when the first such poll began.
+    starts: BTreeMap<Start, Mark>,
 }
 
 /// Two messages that a client sent or polled one after the other.
@@ -78,7 +80,23 @@ struct Place {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Skip {
     message: i64,
+    offset: i64,
     text: String,
+}
+
+impl Skip {
+    /// Describes the skip, and says if its offset was committed before the poll had `begun`.
+    fn describe(&self, key: i64, committed: &Committed, begun: Mark) -> String {
+        let Skip { offset, text, .. } = self;
+        if committed
+            .find_commit(key, *offset)
+            .is_some_and(|at| at < begun)
+        {
+            format!("{text}; offset {offset} had been committed before that poll")
+        } else {
+            text.clone()
+        }
+    }
 }
 
 /// Where two messages were seen in a particular order.
@@ -184,11 +202,12 @@ impl Order {
         } else if let Some(requested) = from
             && requested != first_offset
         {
-            self.starts.insert(Start {
+            let start = Start {
                 requested,
                 returned: first_offset,
                 node: node.clone(),
-            });
+            };
+            self.starts.entry(start).or_insert(poll.begun);
         }
 
         // Within the reply, each message must follow the one before it.
@@ -216,14 +235,14 @@ impl Order {
     }
 
     /// Reports ordering anomalies.
-    pub fn check(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
-        self.check_pairs(key, log, problems);
-        self.check_starts(key, log, problems);
+    pub fn check(&self, key: i64, log: &KeyLog, committed: &Committed, problems: &mut Problems) {
+        self.check_pairs(key, log, committed, problems);
+        self.check_starts(key, log, committed, problems);
     }
 
     /// Reports the pairs of messages that are out of order, or that skip an entry. Each problem
     /// cites the sends and polls that contradict each other.
-    fn check_pairs(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
+    fn check_pairs(&self, key: i64, log: &KeyLog, committed: &Committed, problems: &mut Problems) {
         let places = find_places(log);
         // Skips are collected here first, so that a poll is reported only once for each skip.
         let mut skips: BTreeMap<(Skip, OperationId), Pair> = BTreeMap::new();
@@ -262,7 +281,8 @@ impl Order {
             }
         }
 
-        for ((Skip { message, text }, poll), pair) in skips {
+        for ((skip, poll), pair) in skips {
+            let (message, text) = (skip.message, skip.describe(key, committed, poll.begun));
             let (name, kind) = (message_name(key, message), AnomalyKind::SkippedOffset(pair));
             let send = log.send_of(message);
             problems.add_contradiction(Contradiction::new(name, kind, [send], poll, text));
@@ -270,13 +290,13 @@ impl Order {
     }
 
     /// Reports the replies that start before the requested offset, or after an entry that was due.
-    fn check_starts(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
-        for start in &self.starts {
+    fn check_starts(&self, key: i64, log: &KeyLog, committed: &Committed, problems: &mut Problems) {
+        for (start, &begun) in &self.starts {
             let (node, from, returned) = (&start.node, start.requested, start.returned);
             if returned < from {
                 problems.add_stricter(describe_early_start(node, key, from, returned));
             } else if let Some(skip) = find_skip(key, log, node, from, returned) {
-                problems.add_stricter(skip.text);
+                problems.add_stricter(skip.describe(key, committed, begun));
             }
         }
     }
@@ -300,11 +320,15 @@ fn describe_early_start(node: &str, key: i64, from: i64, first: i64) -> String {
 
 /// Finds the first message skipped by a reply that jumps from offset `from` to `returned`.
 fn find_skip(key: i64, log: &KeyLog, node: &str, from: i64, returned: i64) -> Option<Skip> {
-    let (offset, messages) = log.entries().range(from..returned).next()?;
+    let (&offset, messages) = log.entries().range(from..returned).next()?;
     let message = messages[0];
     let text = format!(
         "a poll at {node} skipped offset {offset} of key {key} (message {message}) and returned \
          offset {returned}"
     );
-    Some(Skip { message, text })
+    Some(Skip {
+        message,
+        offset,
+        text,
+    })
 }

@@ -457,3 +457,30 @@ fn a_full_reply_does_not_prove_a_message_is_missing() {
     poll(&mut log, 130, "n2", 1, &THREE[1..2]);
     assert_eq!(log.verdict().stable_latencies(), [0, 0, 118]);
 }
+
+#[test]
+fn a_skip_says_if_its_offset_was_committed_before_the_poll() {
+    for (at, offset, is_said) in [
+        (90, 1, true),
+        (90, 2, true),
+        (90, 0, false),
+        (100, 1, false),
+    ] {
+        let mut log = acknowledged(3);
+        poll(&mut log, 80, "n2", 0, &THREE);
+        let commit = Operation::new(Kind::CommitOffsets).at("n2", at);
+        log.committed
+            .handle_commit_ok(&commit, &Offsets::from([(1, offset)]));
+        poll(&mut log, 100, "n1", 0, &[THREE[0], THREE[2]]);
+        poll(&mut log, 100, "n3", 1, &THREE[2..]);
+
+        let said = problems(&log)
+            .into_iter()
+            .map(|it| it.contains("committed"));
+        assert_eq!(
+            Vec::from_iter(said),
+            [is_said; 2],
+            "offset {offset} at {at} ms"
+        );
+    }
+}
