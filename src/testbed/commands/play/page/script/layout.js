@@ -136,6 +136,6 @@ const layOut = () => {
   for (const a of allNodes()) for (const b of servers.slice(a + 1)) addLink(a, b);
   allNodes().forEach(addNode);
   if (run.service) $('nodes').append(draw('g', {id: 'service', class: 'node'}, draw('circle', {class: 'body', r: 38}), draw('text', {y: 5}, run.service)));
-  $('streams').hidden = !isStar();
+  $('streams').hidden = !isStar() || run.nodes === 1;
   $('legend').dataset.shows = [isStar() ? 'star' : DATA.program, run.workload === 'kafka' ? 'log' : 'gossip'].join(' ');
 };

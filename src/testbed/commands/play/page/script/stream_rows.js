@@ -1,7 +1,7 @@
 // Draws the star's streams: a row of cells for each direction of a link.
 
-/** A longer stream is folded. */
-const MAX_CELLS = 6;
+/** @type {(values: number[]) => number} How many cells fit into a row. A longer stream is folded. */
+const countCells = values => (values.some(value => asText(value).length > 3) ? 4 : 6);
 /** In a larger cluster, only one link is shown. */
 const MAX_NODES_WITH_ALL_STREAMS = 3;
 
@@ -10,9 +10,9 @@ const MAX_NODES_WITH_ALL_STREAMS = 3;
  * cell first, but never across a change of state or the receiver's mark.
  * @type {(link: Link, received: number) => number[]}
  */
-const findCellEdges = ({acked, sent, length}, received) => {
-  const edges = new Set([0, acked, sent, length, received]);
-  for (let offset = length; offset > 0 && edges.size <= MAX_CELLS; offset--) edges.add(offset);
+const findCellEdges = ({values, acked, sent, length}, received) => {
+  const [edges, count] = [new Set([0, acked, sent, length, received]), countCells(values)];
+  for (let offset = length; offset > 0 && edges.size <= count; offset--) edges.add(offset);
   return [...edges].sort((a, b) => a - b);
 };
 
