@@ -298,19 +298,31 @@ impl<'a> Spread<'a> {
         let (src, _) = last.link()?;
         let end = self.find_end(node).min(self.last_reads.get(&src)?.begun);
         let traffic = &self.values.traffic;
-        let input = traffic.last_arrival(src, end)?;
         let output = traffic.sent(src, None).iter().rfind(|it| it.sent < end)?;
+        if last.sent > end || self.run.next_kill(src, last.sent).is_some() {
+            return None;
+        }
 
-        let is_reaction =
-            (input..end).contains(&last.sent) && output.sent.time - input.time <= MAX_REACTION;
-        let was_running = self.run.next_kill(src, input).is_none();
-        (is_reaction && was_running).then(|| {
-            format!(
-                " {}'s last attempt came with the last request or message that it got, and it \
-                 then sent nothing to any node until the final reads.",
-                self.name(src)
-            )
-        })
+        let has_woken_it = |input: &&Message<'_>| {
+            let is_just_before =
+                |at: Mark| at < last.sent && output.sent.time - at.time <= MAX_REACTION;
+            input.arrived.is_some_and(is_just_before)
+        };
+        let inputs = traffic.delivered_before(src, end);
+        // Many nodes send nothing when they are read.
+        let exception = if has_woken_it(inputs.last()?) {
+            ""
+        } else if has_woken_it(inputs.iter().rfind(|it| it.kind() != "read")?) {
+            " apart from reads"
+        } else {
+            return None;
+        };
+
+        Some(format!(
+            " {}'s last attempt came with the last request or message that it got{exception}, and \
+             it then sent nothing to any node until the final reads.",
+            self.name(src)
+        ))
     }
 
     /// Describes a node that last `received` the value before it was `killed`.

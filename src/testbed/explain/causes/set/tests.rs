@@ -504,6 +504,12 @@ fn says_if_the_last_attempt_came_with_the_senders_last_input() {
     let fact = "came with the last request";
     conclusion(run).assert_contains(fact);
 
+    let ignores_reads = run
+        .replace("400 c0 n0 read [[5,6]]", "400 n1 n0 {\"type\":\"ping\"}")
+        .replace("402 n0", "430 n0")
+        .replace("900 c0", "600 c0 n0 read [[5,6]]\n900 c0");
+    conclusion(&ignores_reads).assert_contains_all(&[fact, "apart from reads"]);
+
     // A timer caused the attempt, a later request caused none, or the node went on sending.
     for (from, to) in [
         ("402 n0", "600 n0"),

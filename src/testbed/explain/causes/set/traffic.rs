@@ -46,11 +46,10 @@ impl<'a> Traffic<'a> {
         &sent[sent.partition_point(|message| message.sent <= since)..]
     }
 
-    /// When the last message reached `node` before `end`.
-    pub fn last_arrival(&self, node: usize, end: Mark) -> Option<Mark> {
-        let delivered = self.delivered.get(&node)?;
-        let count = delivered.partition_point(|message| message.arrived < Some(end));
-        delivered[..count].last()?.arrived
+    /// What reached `node` before `end`, in order of arrival.
+    pub fn delivered_before(&self, node: usize, end: Mark) -> &[&'a Message<'a>] {
+        let delivered = self.delivered.get(&node).map_or(&[][..], Vec::as_slice);
+        &delivered[..delivered.partition_point(|message| message.arrived < Some(end))]
     }
 
     /// The newest message that reached `node` after `start` and before `end`.
