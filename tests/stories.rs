@@ -292,3 +292,44 @@ fn trace_explains_a_lost_value_after_a_failed_run() {
     let error = run(2, "trace 9999").stderr;
     error.assert_contains("no client sent the value 9999");
 }
+
+#[test]
+fn a_counters_summary_shows_every_late_message_and_copy() {
+    let story = "nodes 3\n0 duplicate n0 n2 after 500\n0 delay n2 n0 by 700\n0 add n1 1\n";
+    let summary = trace_text(0, "late-counter", "", story).stdout.unwrapped();
+    summary.assert_contains_all(&["a copy", "700 ms late"]);
+}
+
+#[test]
+fn a_delay_excuses_a_timeout_as_a_drop_does() {
+    // The node tells its peer about the value 12, and never gets to reply.
+    let node = r#"*'"hello"'*) continue ;;
+        *'"message":12'*) echo '{"src":"n1","dest":"n0","body":{"type":"hello"}}'; continue ;;
+        *'"topology"'*) body='"type":"topology_ok"' ;;
+        *'"broadcast"'*) body='"type":"broadcast_ok"' ;;
+        *) body='"type":"read_ok","messages":[11]' ;;"#;
+    let dir = empty_dir("late-reply");
+    processes::write_script(&dir.join("node"), &processes::shell_node(node));
+
+    let story = "nodes 2\nexpect all\n0 delay n1 n0 by 6000\n\
+                 0 broadcast n1 11\n0 broadcast n1 12\n5500 end\n";
+    run_command(0, trace_story(&dir, story, "--bin ./node"));
+    read_result("late-reply", "history.jsonl").assert_contains("timeout");
+}
+
+#[test]
+fn a_summary_keeps_the_order_of_what_happens_at_one_instant() {
+    // Both times, the copy waits for n0 to restart.
+    for (killed_at, first, second) in [
+        (50, "n0 receives it", "n0 receives a copy"),
+        (200, "n0 receives a copy", "n0 retransmits"),
+    ] {
+        let story = format!(
+            "nodes 3\n0 duplicate n1 n0 after 300\n0 broadcast n1 11\n\
+             {killed_at} kill n0\n900 start n0\n"
+        );
+        let summary = trace_text(0, "one-instant", "--bin flood", &story).stdout;
+        let (_, rest) = summary.split_once(first).expect(&summary);
+        rest.assert_contains(second);
+    }
+}

@@ -12,7 +12,7 @@ use hubcast::time::Instant;
 use crate::commands::stories::{Items, find_failed_item, list_items};
 use crate::explain::ExplainedRun;
 use crate::explain::causes::ending::{describe_failure, describe_read};
-use crate::explain::causes::timeline::Exchanges;
+use crate::explain::causes::timeline::{Exchanges, Focus, Timeline};
 use crate::explain::causes::wire::Wire;
 use crate::explain::causes::{self, Explanation, LaneMark};
 use crate::explain::transcript::Transcript;
@@ -58,6 +58,9 @@ impl Account<'_> {
         text += &traces;
         if items.omitted > 0 {
             text += &self.describe_omitted_traces(items.omitted);
+        }
+        if self.transcript.is_none() {
+            text += &describe_other_late_messages(self.run, &explanations);
         }
         text += &self.describe_node_trouble();
 
@@ -201,6 +204,20 @@ impl Account<'_> {
         let paragraph = |finding: &String| self.layout.paragraph(0, 0, finding);
         findings.iter().map(paragraph).collect()
     }
+}
+
+/// Lists the messages that the story delayed or duplicated, and that none of the `traces` shows.
+fn describe_other_late_messages(run: &Recorded<'_>, traces: &[Explanation]) -> String {
+    let rows = traces.iter().flat_map(|trace| &trace.sentences);
+    let shown: BTreeSet<usize> = rows.filter_map(|row| row.message).collect();
+    let others = (0..run.messages.len())
+        .filter(|index| run.messages[*index].is_late_or_copied() && !shown.contains(index))
+        .collect();
+
+    let rows = Timeline::rows_of(&Exchanges::new(run), &Focus::default(), &others);
+    rows.iter()
+        .map(|row| describe_caption(row.at, &row.words))
+        .collect()
 }
 
 /// Says how many messages the nodes sent to each other and to services, as in "The nodes sent 4

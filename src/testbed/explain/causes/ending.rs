@@ -168,9 +168,9 @@ fn count_acknowledged(run: &Recorded<'_>, values: &BTreeSet<i64>) -> usize {
         .count()
 }
 
-/// Whether the testbed dropped a message or killed a node.
+/// Whether the testbed dropped, delayed or duplicated a message, or killed a node.
 pub fn had_fault(run: &Recorded<'_>) -> bool {
-    run.messages.iter().any(|each| each.dropped.is_some())
+    run.messages.iter().any(Message::has_met_fault)
         || run.outages.iter().any(|outages| !outages.is_empty())
 }
 

@@ -46,13 +46,13 @@ impl<'a> Wakeup<'a> {
         // A node has a reason to wait for a reply, or for what a fault keeps from it.
         let is_reply =
             next.body.get("in_reply_to").is_some() || matches!(next.src, Party::Service(_));
-        let was_cut_off = run
+        let has_met_fault = run
             .messages_after(request.sent)
             .iter()
             .take_while(|each| each.sent < reply.sent)
-            .any(|each| each.dropped.is_some() && (each.src == node || each.dest == node));
+            .any(|each| each.has_met_fault() && (each.src == node || each.dest == node));
 
-        (has_waited && !is_reply && !was_cut_off).then_some(Wakeup {
+        (has_waited && !is_reply && !has_met_fault).then_some(Wakeup {
             previous,
             next,
             reply,

@@ -213,6 +213,16 @@ impl Message<'_> {
         self.scripted.iter().copied().chain(ordinary)
     }
 
+    /// Whether a story has delayed or duplicated it.
+    pub fn is_late_or_copied(&self) -> bool {
+        !self.scripted.is_empty()
+    }
+
+    /// Whether any fault has dropped, delayed or duplicated it.
+    pub fn has_met_fault(&self) -> bool {
+        self.dropped.is_some() || self.is_late_or_copied()
+    }
+
     /// The passage that [`Message::arrived`] or [`Message::dropped`] is about.
     pub fn main_passage(&self) -> Passage {
         let is_main = |it: &Passage| (it.arrived, it.dropped) == (self.arrived, self.dropped);

@@ -131,6 +131,7 @@ impl Spread<'_> {
         let copies = self.find_copies();
         let mut rows = Vec::new();
         let mut omitted = Vec::new();
+        let mut late_arrivals = BTreeSet::new();
         for index in messages {
             let message = &self.run.messages[index];
             let is_shown = shown.contains(&index);
@@ -151,18 +152,22 @@ impl Spread<'_> {
                 omitted.push(index);
             }
 
-            // In a large cluster, only some nodes get a lane.
             if is_taken {
+                let late = message.passages().filter(|it| it.timing != Timing::OnTime);
+                late_arrivals.extend(late.filter_map(|it| Some(it.arrived?.time)));
+
+                // In a large cluster, only some nodes get a lane.
                 trace
                     .nodes
                     .splice(..0, message.link().map(|(_, dest)| dest));
             }
         }
 
-        // A message is sent before it arrives, even if both happen at the same time.
-        let (sendings, others) = rows
-            .into_iter()
-            .partition(|row| row.mark() == Some(LaneMark::Sent));
+        // A message is sent before it arrives, even if both happen at the same time. But it stays
+        // after a late message or a copy that may have caused it.
+        let (sendings, others) = rows.into_iter().partition(|row| {
+            row.mark() == Some(LaneMark::Sent) && !late_arrivals.contains(&row.at)
+        });
         trace.sentences.splice::<_, Vec<_>>(1..1, sendings);
         trace.sentences.extend::<Vec<_>>(others);
         let summary = self.summarize_omitted(&omitted, &copies);

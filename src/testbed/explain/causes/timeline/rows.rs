@@ -19,7 +19,7 @@ use crate::recording::reader::{
     self, Completion, Message, Operation, Outage, Partition, Party, Passage, Recorded,
 };
 use crate::support::words::{plural, seconds};
-use crate::world::network::Timing;
+use crate::world::network::{MessageFault, Timing};
 
 /// A message that takes longer than this is marked with its arrival time.
 const SLOW_DELIVERY: Duration = Duration::from_millis(3);
@@ -180,6 +180,10 @@ fn add_delivery_notes(
         let is_annotated = !notes.is_empty() && has_key_in_focus();
         if reply.dropped.is_some() {
             notes.push(format!("{kind} at {at}, DROPPED"));
+        } else if let Some(MessageFault::Delay(_)) = reply.fault() {
+            notes.push(format!("{kind} at {at}, delayed"));
+        } else if let Some(MessageFault::Duplicate(_)) = reply.fault() {
+            notes.push(format!("{kind} at {at}, duplicated"));
         } else if !is_annotated {
             notes.push(format!("{kind} at {at}"));
         }
