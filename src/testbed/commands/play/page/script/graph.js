@@ -10,7 +10,8 @@ const contentsOf = node => {
   if (isCounter()) return ['', String(values[0] ?? ''), ''];
   const hasOffsets = isHubcast && run.workload === 'kafka';
   const items = hasOffsets ? values.map((value, offset) => `${offset}:${value}`) : values;
-  const perRow = hasOffsets || isTxn() ? 2 : 3;
+  const hasWideItems = items.slice(-8).some(item => String(item).length > 2);
+  const perRow = hasWideItems ? 2 : 3;
   // The third row is narrower, because the node is round.
   const last = items.slice(1 - 3 * perRow);
   if (last.length < items.length) last[0] = '\u2026';
