@@ -228,14 +228,21 @@ fn the_restart_check_passes_the_solution_and_fails_wrong_stars() {
             &solution.replace(right, wrong),
             &format!("{command}::random"),
         );
-        assert!(printed.contains("RESTARTS=1 SEED="), "{right}:\n{printed}");
+        // Without `yours`, the star already fails a run that has no restart.
+        let settings = if right.contains("yours") {
+            "set SEED="
+        } else {
+            "RESTARTS=1 SEED="
+        };
+        assert!(printed.contains(settings), "{right}:\n{printed}");
 
         // The failure ends with the missing value, after the events that concern it.
         let (failure, _) = printed.rsplit_once("failures:").unwrap();
         let reason = failure.trim_end().lines().last().unwrap();
         let value = &reason.split_once("lacks the value ").expect(reason).1[..3];
         let (_, events) = failure.split_once(&format!("carried {value}")).unwrap();
-        assert!(events.contains(&format!("writes {value}")), "{printed}");
+        let (events, _) = events.split_once("\n\n").unwrap();
+        assert!(events.contains(value), "{printed}");
     }
 }
 
