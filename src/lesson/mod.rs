@@ -6,6 +6,8 @@
 // `rustdoc-pictures.txt`, whose link definitions take precedence. `tests/lesson/` generates both.
 // Only `cargo doc` reads the pages, so editing one triggers no rebuild.
 #![cfg_attr(not(doc), allow(missing_docs))]
+// This page lies one directory above the others.
+#![cfg_attr(doc, doc = "[star]: ../../star/index.html")]
 #![cfg_attr(doc, doc = include_str!("../docs/rustdoc-links.txt"))]
 #![cfg_attr(doc, doc = include_str!("README.md"))]
 
