@@ -193,8 +193,15 @@ fn examine_nodes<'a>(nodes: impl Iterator<Item = Requests<'a>>) -> Vec<Silence> 
         silences.extend(others.iter().filter_map(Requests::describe_gaps));
     } else if !others.is_empty() {
         let names = list(others.iter().map(|node| node.name));
-        for silence in &mut silences {
-            silence.explanation.conclusion += &format!(" Requests to {names} timed out too.");
+        let counts = list(others.iter().map(|node| {
+            let timeouts = node.all.iter().filter(|it| it.is_unanswered).count();
+            format!("{} ({timeouts} of {})", node.name, node.all.len())
+        }));
+        let fact = format!("Other nodes whose requests timed out: {counts}.");
+
+        for Silence { explanation, .. } in &mut silences {
+            explanation.conclusion += &format!(" Requests to {names} timed out too.");
+            explanation.facts.push(fact.clone());
         }
     }
     silences
