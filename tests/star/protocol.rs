@@ -252,6 +252,17 @@ fn a_leaf_batches_while_256_bytes_await_an_ack() {
 }
 
 #[test]
+fn a_leaf_that_is_no_longer_busy_ends_its_batch_with_the_next_value() {
+    let (mut leaf, long) = (Node::leaf(), long(256));
+    leaf.at(0).accepts(&long);
+    leaf.at(0).sends("n0", delta([&long]));
+    leaf.at(200).accepts(7);
+    leaf.at(250).receives("n0", only_ack(1));
+    leaf.at(300).accepts(8);
+    leaf.at(300).sends("n0", delta([7, 8]).offset(1));
+}
+
+#[test]
 fn a_full_delta_is_acknowledged_at_once() {
     let (mut leaf, long) = (Node::leaf(), long(MIB - 1));
     leaf.at(0).receives("n0", delta([&long]));
