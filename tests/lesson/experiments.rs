@@ -3,6 +3,8 @@
 //! Each section has a `diff` block, an `sh` block, and a `text` block with the lines that the command
 //! prints `before:` and `after:` the edit.
 
+mod exercises;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
@@ -49,6 +51,15 @@ fn find_experiments() -> Vec<Experiment> {
         }
     });
     experiments.collect()
+}
+
+/// The diff that solves the exercise with this title.
+fn find_solution(title: &str) -> String {
+    let mut experiments = find_experiments().into_iter();
+    experiments
+        .find(|it| it.title.ends_with(title))
+        .unwrap()
+        .diff
 }
 
 /// The [`FILES`] after a diff, without their indentation. Blank lines separate its hunks.
@@ -151,41 +162,14 @@ fn every_experiment_prints_what_the_page_shows() {
         assert!(shows(&new, after), "after {title}:\n{new}");
     }
 
-    let send_once = experiments
-        .iter()
-        .find(|it| it.title.ends_with("Send each value once"));
-    check_go_back_n(&project, &send_once.unwrap().diff);
+    check_go_back_n(&project, &find_solution("Send each value once"));
     check_restarts(&project, experiments.last().unwrap());
     check_panic(&project);
     assert!(!project.0.join("target/release").exists());
 }
 
-#[test]
-#[ignore = "builds the star's tests six times: ./run.sh lesson"]
-fn the_clusters_tests_pass_each_solution_but_no_uncapped_backoff() {
-    let command = "./run.sh test --test star cluster";
-    assert!(read(PAGE).contains(command));
-    let project = Project::copy("exercises");
-
-    let exercises = &find_experiments()[8..];
-    for Experiment { title, diff, .. } in exercises {
-        let printed = project.run(diff, command);
-        assert!(printed.contains("result: ok. 4 "), "{title}:\n{printed}");
-    }
-
-    let uncapped = exercises[0].diff.replace(".min(2)", "");
-    let printed = project.run(&uncapped, command);
-    for expected in ["set SEED=", " was cut off from ", " ms dropped: "] {
-        assert!(printed.contains(expected), "without a cap:\n{printed}");
-    }
-
-    let renamed = "- (\"offset\", &link.acked),\n+ (\"seq\", &link.acked),";
-    let printed = project.run(renamed, &format!("{command}::a_burst"));
-    assert!(printed.contains("ignored: offset is missing"), "{printed}");
-    assert!(!project.0.join("target/quick").exists());
-}
-
-/// A star that discards a delta after a gap is correct, and its batches take as long as ever.
+/// A star that discards a delta after a gap is correct, and its batches take as long as ever. The
+/// page has its latency under partitions.
 fn check_go_back_n(project: &Project, diff: &str) {
     let story = "nodes 3\n0 lose n1 n0\n0 broadcast n1 11\n300 broadcast n1 12\n";
     fs::write(project.0.join("gap.story"), story).unwrap();
@@ -195,58 +179,21 @@ fn check_go_back_n(project: &Project, diff: &str) {
     for expected in ["flushes the batch after 190 ms", "\nPASS: "] {
         assert!(printed.contains(expected), "no {expected:?} in:\n{printed}");
     }
+
+    let restarting = diff.replace("running.or(", "None.or(");
+    for diff in ["", diff, &restarting] {
+        let printed = project.run(diff, "./run.sh partition --virtual --bin star");
+        let mut lines = printed.lines();
+        let median = lines.find_map(|it| it.strip_prefix("stable latency, median"));
+        let is_on_page = read(PAGE).contains(median.expect(&printed).trim());
+        assert!(is_on_page && printed.contains("\nPASS: "), "{printed}");
+    }
 }
 
 /// Without this condition, the solution to "Survive a restart" falls into the page's trap.
 const TRAP: &str = "epoch < link.their_epoch ||";
 
-#[test]
-#[ignore = "builds the star's tests six times: ./run.sh lesson"]
-fn the_restart_check_passes_the_solution_and_fails_wrong_stars() {
-    let command = "RESTARTS=1 ./run.sh test --test star cluster";
-    assert!(read(PAGE).contains(command));
-    let project = Project::copy("restarts");
-
-    let solution = find_experiments().pop().unwrap().diff;
-    let printed = project.run(&solution, command);
-    assert!(printed.contains("result: ok. 4 "), "{printed}");
-
-    for (right, wrong) in [
-        (TRAP, ""),
-        (r#" || body.count("yours")? != self.epoch"#, ""),
-        (
-            "..Link::default()",
-            "received: link.received, ..Link::default()",
-        ),
-        (" || !link.knows_us", ""),
-        (
-            "link.flush_at = Some(now);",
-            "link.flush_at = (!self.is_hub).then_some(now);",
-        ),
-    ] {
-        let printed = project.run(
-            &solution.replace(right, wrong),
-            &format!("{command}::random"),
-        );
-        // Without `yours`, the star already fails a run that has no restart.
-        let settings = if right.contains("yours") {
-            "set SEED="
-        } else {
-            "RESTARTS=1 SEED="
-        };
-        assert!(printed.contains(settings), "{right}:\n{printed}");
-
-        // The failure ends with the missing value, after the events that concern it.
-        let (failure, _) = printed.rsplit_once("failures:").unwrap();
-        let reason = failure.trim_end().lines().last().unwrap();
-        let value = &reason.split_once("lacks the value ").expect(reason).1[..3];
-        let (_, events) = failure.split_once(&format!("carried {value}")).unwrap();
-        let (events, _) = events.split_once("\n\n").unwrap();
-        assert!(events.contains(value), "{printed}");
-    }
-}
-
-/// The page is right about the trap, and about `crash`.
+/// The page is right about the trap, which the check hands over as a story, and about `crash`.
 fn check_restarts(project: &Project, exercise: &Experiment) {
     let Experiment { diff, command, .. } = exercise;
     let trapped = diff.replace(TRAP, "");
@@ -258,6 +205,14 @@ fn check_restarts(project: &Project, exercise: &Experiment) {
         let (_, summary) = printed.rsplit_once(" messages: ").expect(&printed);
         assert!(summary.contains(outcome), "{printed}");
     }
+
+    let printed = project.run(
+        &trapped,
+        "RESTARTS=1 ./run.sh test --test star cluster::random",
+    );
+    let trace = printed.lines().find(|it| it.contains("./run.sh trace "));
+    let printed = project.run(&trapped, trace.expect(&printed));
+    assert!(printed.contains("missing"), "{printed}");
 
     assert!(read(PAGE).contains("`--seed 2`"));
     let printed = project.run(diff, "./run.sh crash --virtual --bin star --seed 2");

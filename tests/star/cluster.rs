@@ -7,171 +7,248 @@
 //! These tests know nothing of the star's fields, timers or deltas, so a correct variation passes.
 //! Only one of them checks the last promise, which a star with heartbeats does not make.
 //!
+//! Each run is a *story*: a list of writes and faults. One that fails is shrunk to a few events, and
+//! saved for `trace` and `play`.
+//!
 //! `RESTARTS=1` adds runs in which nodes restart. A value may then die with its only holder, but any
 //! other must still reach every node. The unedited star fails these; the lesson has an exercise.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::panic::{self, AssertUnwindSafe};
-use std::time::{Duration, Instant};
+use std::collections::BTreeSet;
 
-use crate::Star;
-use crate::history::{Entry, History, Ms};
-use crate::json;
-use crate::message::Message;
-use crate::wire::{self, Body};
-
-/// How long a message takes without a fault.
-const LATENCY: Ms = 100;
+use crate::shrink::{Promise, check};
+use crate::simulator::{Seen, Simulator};
+use crate::story::{Event, Fault, Ms, Route, Story};
+use crate::wire::Body;
 
 /// How long the values may take after the last fault or write. Maelstrom waits as long.
 const SPREAD_WITHIN: Ms = 10_000;
 
-/// How long a run goes on once the values are everywhere, so that late messages arrive too.
-const AFTERMATH: Ms = 3000;
-
 /// How long the nodes may stay awake after the last fault or write.
 const SLEEP_WITHIN: Ms = 30_000;
 
-/// No correct star comes near this many turns in one second.
-const MAX_TURNS: usize = 20_000;
-
-/// The first value that a client writes. It is too high to be mistaken for an offset or an ack.
-const FIRST_VALUE: usize = 500;
-
 #[test]
 fn every_fate_of_the_first_four_messages_is_survived() {
-    for case in 0..256 {
-        with_fates(case).check(Cluster::expect_spread);
+    for story in [three_writes(), crossing_writes(0), crossing_writes(1)] {
+        check_fates("fates", &story, 0, expect_spread);
     }
 }
 
 #[test]
 fn random_faults_are_survived() {
-    for seed in seeds(100) {
-        with_random_faults(seed).check(Cluster::expect_spread);
+    let mut stories = Vec::from_iter(seeds(600).map(two_nodes).chain(seeds(100).map(any_nodes)));
+    if std::env::var("RESTARTS").is_ok_and(|it| !["", "0"].contains(&&*it)) {
+        stories.extend(seeds(1500).map(restarts));
     }
 
-    // Some bugs need a late delta to cross a restart, and show in only one run in a hundred.
-    if std::env::var("RESTARTS").is_ok_and(|it| !["", "0"].contains(&&*it)) {
-        for seed in seeds(1000) {
-            with_restarts(seed).check(Cluster::expect_agreement);
-        }
+    // The shorter the first story that fails, the less is left of it after shrinking.
+    stories.sort_by_key(|story| story.events.len());
+    for story in &stories {
+        check("random", story, expect_spread);
     }
 }
 
 #[test]
 fn a_burst_through_a_leaf_survives_drops() {
-    let mut random = Random(0);
-    let name = "a third of the messages were dropped".into();
-    let mut cluster = Cluster::new(3, name, move |now, _, _| {
-        let is_dropped = now < 3000 && random.below(3) == 0;
-        if is_dropped { vec![] } else { vec![LATENCY] }
-    });
-
-    for time in 0..150 {
-        cluster.write(time, 1);
-    }
-    cluster.check(Cluster::expect_spread);
+    check("burst", &burst(), expect_spread);
 }
 
 #[test]
 fn every_node_falls_asleep_in_the_end() {
-    let random = seeds(100).map(with_random_faults);
-    for cluster in random.chain((0..256).map(with_fates)) {
-        cluster.check(Cluster::expect_sleep);
+    check_fates("sleep", &three_writes(), 0, expect_sleep);
+    for story in seeds(50).map(two_nodes).chain(seeds(50).map(any_nodes)) {
+        check("sleep", &story, expect_sleep);
     }
 }
 
-/// Three nodes. The digits of `case` in base 4 say what becomes of their first four messages.
-fn with_fates(case: usize) -> Cluster {
-    // Each fate lists the delays of the copies that arrive: on time, dropped, late or duplicated.
-    const FATES: [&[Ms]; 4] = [&[LATENCY], &[], &[2500], &[LATENCY, 2500]];
+// The promises
 
-    let fates = [1, 4, 16, 64].map(|place| FATES[case / place % 4]);
-    let name = format!("the first messages' delays were {fates:?}");
-    let mut fates = fates.into_iter();
-    let network = move |_, _, _| fates.next().unwrap_or(&[LATENCY]).to_vec();
+type Values = BTreeSet<String>;
 
-    let mut cluster = Cluster::new(3, name, network);
-    cluster.write(0, 1);
-    cluster.write(50, 1);
-    cluster.write(400, 2);
-    cluster
+/// Any value that a node has must get everywhere in time.
+fn expect_spread(simulator: &mut Simulator) {
+    let known = expect_true_reads(simulator, SPREAD_WITHIN);
+
+    let all = Values::from_iter(known.iter().flatten().cloned());
+    for (node, values) in known.iter().enumerate() {
+        if let Some(value) = all.difference(values).next() {
+            panic!("n{node} lacks the value {value}, {SPREAD_WITHIN} ms after the last fault");
+        }
+    }
+}
+
+fn expect_sleep(simulator: &mut Simulator) {
+    expect_true_reads(simulator, SLEEP_WITHIN);
+    assert!(
+        simulator.is_asleep(),
+        "a node is still awake long after the last fault"
+    );
+}
+
+/// Checks every reply until all has been calm for `patience`. Returns the values of each node.
+fn expect_true_reads(simulator: &mut Simulator, patience: Ms) -> Vec<Values> {
+    let mut known = vec![Values::new(); simulator.stars.len()];
+    let mut written = Values::new();
+
+    while let Some((node, seen)) = simulator.watch(patience) {
+        match seen {
+            Seen::Write(value) => {
+                known[node].insert(value.clone());
+                written.insert(value);
+            }
+            Seen::Reply(Body::ReadOk(values)) => {
+                let read = Values::from_iter(values.iter().cloned());
+                if let Some(value) = known[node].difference(&read).next() {
+                    panic!("n{node} reads {values:?}, which loses the value {value}");
+                }
+                assert!(
+                    read.len() == values.len(),
+                    "n{node} reads {values:?}, which has a value twice"
+                );
+                assert!(
+                    read.is_subset(&written),
+                    "n{node} reads {values:?}, which invents a value"
+                );
+                known[node] = read;
+            }
+            Seen::Reply(Body::Error(code)) => panic!("n{node} replies with error {code}"),
+            Seen::Reply(_) => {}
+            Seen::Restart => known[node].clear(),
+        }
+    }
+    known
+}
+
+// The runs
+
+fn three_writes() -> Story {
+    let mut story = Story::new("Shrunk from three writes.".into(), 3);
+    story.write(0, 1);
+    story.write(50, 1);
+    story.write(400, 2);
+    story
+}
+
+/// Values flow both ways on one link, so that acks travel with and between them. A later
+/// write passes on any count that the faults have made wrong.
+fn crossing_writes(first: usize) -> Story {
+    let mut story = Story::new("Shrunk from writes that cross.".into(), 2);
+    story.write(0, first);
+    story.write(100, 1 - first);
+    story.write(2000, 1 - first);
+    story
+}
+
+/// Each of a story's first four messages is on time, dropped, late or duplicated, which makes 256
+/// runs. The first `decided` messages keep the fates that they have.
+fn check_fates(name: &str, story: &Story, decided: usize, promise: Promise) {
+    let sent = check(name, story, promise);
+
+    for (index, &route) in sent.iter().enumerate().take(4).skip(decided) {
+        let skip = sent[..index].iter().filter(|it| **it == route).count();
+        for fault in [Fault::Lose, Fault::Delay(2400), Fault::Duplicate(2400)] {
+            let mut story = story.clone();
+            story.add(0, Event::Hit { route, skip, fault });
+            check_fates(name, &story, index + 1, promise);
+        }
+    }
+}
+
+/// A write in every millisecond, which makes the leaf busy. Its first deltas suffer most.
+fn burst() -> Story {
+    let mut story = Story::new("Shrunk from a burst of writes.".into(), 3);
+    for time in 0..150 {
+        story.write(time, 1);
+    }
+
+    let mut random = Random(0);
+    for _ in 0..20 {
+        story.hit(random.below(75), (1, 0), Fault::Lose);
+    }
+    for _ in 0..10 {
+        story.hit(random.time(3000), random.route(3), Fault::Lose);
+    }
+    story
+}
+
+/// Most bugs need two or three events to meet on one link, so these runs are short and dense.
+fn two_nodes(seed: u64) -> Story {
+    let mut random = Random(seed);
+    let mut story = Story::new(format!("To repeat this failure, set SEED={seed}"), 2);
+    let span = random.pick(&[300, 600, 2000]);
+
+    for node in [0, 1] {
+        story.write(random.time(span), node);
+    }
+    for _ in 0..random.below(4) {
+        story.write(random.time(3000), random.node(2));
+    }
+    for route in [(0, 1), (1, 0)] {
+        for skip in 0..4 {
+            if random.below(5) < 2 {
+                let fault = random.fault(3000);
+                story.add(0, Event::Hit { route, skip, fault });
+            }
+        }
+    }
+    if seed % 5 == 4 {
+        story.add(random.time(span), random.cut(2, 60_000));
+    }
+    story
+}
+
+/// Faults on every route, while one node is cut off. In every tenth run, that lasts for minutes.
+fn any_nodes(seed: u64) -> Story {
+    // The challenges have 1, 5 and 25 nodes.
+    let mut random = Random(seed);
+    let nodes = match seed % 50 {
+        47 => 1,
+        48 => 6 + random.node(10),
+        49 => 25,
+        _ => 3 + random.node(3),
+    };
+    let mut story = Story::new(format!("To repeat this failure, set SEED={seed}"), nodes);
+
+    for _ in 0..8 {
+        story.write(random.below(4000), random.node(nodes));
+    }
+    for _ in 0..3 * nodes * (nodes - 1) {
+        story.hit(random.below(5000), random.route(nodes), random.fault(2000));
+    }
+    if nodes > 1 {
+        let longest = if seed % 10 == 1 { 240_000 } else { 6000 };
+        story.add(random.below(4000), random.cut(nodes, longest));
+    }
+    story
+}
+
+/// There are few writes, because a later one often repairs what a restart has broken.
+fn restarts(seed: u64) -> Story {
+    let mut random = Random(seed);
+    let nodes = random.pick(&[2, 2, 2, 2, 3, 3, 4]);
+    let title = format!("To repeat this failure, set RESTARTS=1 SEED={seed}");
+    let mut story = Story::new(title, nodes);
+    let span = random.pick(&[1500, 4000, 9000]);
+
+    for _ in 0..=random.below(5) {
+        story.write(random.time(span), random.node(nodes));
+    }
+    for _ in 0..random.pick(&[0, 1, 2, 4]) * nodes * (nodes - 1) {
+        story.hit(random.time(span), random.route(nodes), random.fault(6000));
+    }
+    if seed % 5 == 4 {
+        let longest = random.pick(&[3000, 30_000, 240_000]);
+        story.add(random.time(span), random.cut(nodes, longest));
+    }
+    // In `trace`, a start takes up to 50 ms, so it comes well before the next round time.
+    for _ in 0..=random.below(3) {
+        story.add(random.time(span) + 20, Event::Restart(random.node(nodes)));
+    }
+    story
 }
 
 fn seeds(count: u64) -> impl Iterator<Item = u64> {
     let chosen = std::env::var("SEED").map(|seed| seed.parse().expect("SEED is a number"));
     chosen.map_or(0..=count - 1, |seed| seed..=seed)
-}
-
-fn with_random_faults(seed: u64) -> Cluster {
-    // The challenges have 1, 5 and 25 nodes.
-    let mut random = Random(seed);
-    let count = match seed % 50 {
-        47 => 1,
-        48 => 6 + random.below(10),
-        49 => 25,
-        _ => 2 + random.below(4),
-    };
-    let writes = [(); 8].map(|()| (random.below(4000), random.below(count) as usize));
-
-    // One node is cut off. In every tenth run, that lasts for minutes.
-    let cut_off = random.below(count) as usize;
-    let start = random.below(4000);
-    let length = if seed.is_multiple_of(10) {
-        120_000
-    } else {
-        3000
-    };
-    let cut = start..start + length + random.below(length);
-    let end = cut.end;
-
-    let name = format!(
-        "of {count} nodes, n{cut_off} was cut off from {start} to {end} ms\n\
-         to repeat only this run, set SEED={seed}"
-    );
-    let mut cluster = Cluster::new(count as usize, name, move |now, src, dest| {
-        if cut.contains(&now) && [src, dest].contains(&cut_off) {
-            Vec::new()
-        } else if now < 6000 {
-            let copies = 0..random.below(3);
-            copies.map(|_| random.below(2000)).collect()
-        } else {
-            vec![LATENCY]
-        }
-    });
-
-    cluster.calm_from = end;
-    for (time, node) in writes {
-        cluster.write(time, node);
-    }
-    cluster
-}
-
-fn with_restarts(seed: u64) -> Cluster {
-    let mut random = Random(seed);
-    let count = 2 + random.below(3);
-
-    let mut network = Random(random.below(1 << 31));
-    let name = format!("to repeat only this run, set RESTARTS=1 SEED={seed}");
-    let mut cluster = Cluster::new(count as usize, name, move |now, _, _| {
-        match network.below(8) {
-            _ if now > 14_000 => vec![LATENCY],
-            0 | 1 => vec![],
-            2 => vec![network.below(6000)],
-            3 => vec![LATENCY, network.below(6000)],
-            _ => vec![LATENCY],
-        }
-    });
-
-    // There are few writes, because a later one often repairs what a restart has broken.
-    for _ in 0..=random.below(6) {
-        cluster.write(random.below(9000), random.below(count) as usize);
-    }
-    for _ in 0..=random.below(3) {
-        cluster.restart(random.below(12_000), random.below(count) as usize);
-    }
-    cluster
 }
 
 /// Pseudo-random numbers from a seed, by a linear congruential generator with Knuth's constants.
@@ -183,270 +260,37 @@ impl Random {
         self.0 = self.0.wrapping_add(1442695040888963407);
         (self.0 >> 33) % bound
     }
-}
 
-/// What wakes a node.
-enum Event {
-    /// The fields of `init` or `topology`.
-    Setup(String),
-    Write(String),
-    Message(String),
-    Deadline,
-    Restart,
-}
-
-struct Cluster {
-    stars: Vec<Star>,
-    /// Given the time, the sender and the receiver of a message, returns a delay for each copy
-    /// that arrives.
-    network: Box<dyn FnMut(Ms, usize, usize) -> Vec<Ms>>,
-    /// The values that each node has accepted or shown, and all that the clients have written.
-    known: Vec<BTreeSet<String>>,
-    written: BTreeSet<String>,
-    last_msg_id: usize,
-    /// The events to come at each time, with their nodes.
-    queue: BTreeMap<Ms, VecDeque<(usize, Event)>>,
-    start: Instant,
-    now: Ms,
-    /// How many turns there have been in each second.
-    turns: BTreeMap<Ms, usize>,
-    /// When the last fault or write is over.
-    calm_from: Ms,
-    /// For a failure: what has happened, which node lacks which value, and which run this is.
-    history: History,
-    missing: Option<(usize, String)>,
-    name: String,
-}
-
-impl Cluster {
-    /// As in Maelstrom, all nodes get `init`, and then all get `topology`.
-    fn new(
-        count: usize,
-        name: String,
-        network: impl FnMut(Ms, usize, usize) -> Vec<Ms> + 'static,
-    ) -> Cluster {
-        let mut cluster = Cluster {
-            stars: (0..count).map(|_| Star::default()).collect(),
-            network: Box::new(network),
-            known: vec![BTreeSet::new(); count],
-            written: BTreeSet::new(),
-            queue: BTreeMap::new(),
-            start: Instant::now(),
-            now: 0,
-            turns: BTreeMap::new(),
-            calm_from: 0,
-            last_msg_id: 0,
-            history: History::default(),
-            missing: None,
-            name,
-        };
-        for node in 0..count {
-            let init = wire::init(&format!("n{node}"), count);
-            cluster.schedule(0, node, Event::Setup(init));
-        }
-        for node in 0..count {
-            cluster.schedule(0, node, Event::Setup(wire::topology(count)));
-        }
-        cluster
+    fn node(&mut self, nodes: usize) -> usize {
+        self.below(nodes as u64) as usize
     }
 
-    /// Has a client broadcast a new value to `node` at this `time`.
-    fn write(&mut self, time: Ms, node: usize) {
-        let value = (FIRST_VALUE + self.written.len()).to_string();
-        self.written.insert(value.clone());
-        self.schedule(time, node, Event::Write(value));
-        self.calm_from = self.calm_from.max(time);
+    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[self.below(choices.len() as u64) as usize]
     }
 
-    /// Has `node` lose its memory at this `time`. As in Maelstrom, it then gets only `init`.
-    fn restart(&mut self, time: Ms, node: usize) {
-        self.schedule(time, node, Event::Restart);
-        self.calm_from = self.calm_from.max(time);
+    /// A round time, so that events often coincide, and a story is easy to follow.
+    fn time(&mut self, bound: Ms) -> Ms {
+        100 * self.below(bound / 100)
     }
 
-    fn schedule(&mut self, time: Ms, node: usize, event: Event) {
-        self.queue.entry(time).or_default().push_back((node, event));
+    fn route(&mut self, nodes: usize) -> Route {
+        let src = self.node(nodes);
+        (src, (src + 1 + self.node(nodes - 1)) % nodes)
     }
 
-    /// Runs an expectation. Explains any failure, even a panic inside the star, and ends with its
-    /// reason.
-    fn check(mut self, expect: fn(&mut Cluster)) {
-        let Err(error) = panic::catch_unwind(AssertUnwindSafe(|| expect(&mut self))) else {
-            return;
-        };
-
-        self.history.print_end();
-        if let Some((node, value)) = &self.missing {
-            self.history.print_value(*node, value);
-        }
-
-        let formatted = error.downcast_ref::<String>().map(String::as_str);
-        let reason = formatted.or(error.downcast_ref::<&str>().copied());
-        println!("\n{}", self.name);
-        println!("failed at {} ms: {}", self.now, reason.unwrap_or("a panic"));
-        panic::resume_unwind(error);
+    fn fault(&mut self, longest: Ms) -> Fault {
+        let time = 100 + self.time(longest);
+        self.pick(&[
+            Fault::Lose,
+            Fault::Lose,
+            Fault::Delay(time),
+            Fault::Duplicate(time),
+        ])
     }
 
-    /// Runs until every value is everywhere, and a little longer.
-    fn expect_spread(&mut self) {
-        while self.known.iter().any(|it| *it != self.written) {
-            if !self.step(self.calm_from + SPREAD_WITHIN) {
-                self.expect_everywhere(self.written.clone());
-            }
-        }
-
-        let end = self.now + AFTERMATH;
-        while self.step(end) {}
-    }
-
-    /// Gives the values their time to spread. Any that a node still has must then be everywhere.
-    fn expect_agreement(&mut self) {
-        while self.step(self.calm_from + SPREAD_WITHIN) {}
-        self.expect_everywhere(self.known.iter().flatten().cloned().collect());
-    }
-
-    fn expect_everywhere(&mut self, values: BTreeSet<String>) {
-        for (node, known) in self.known.iter().enumerate() {
-            if let Some(value) = values.difference(known).next() {
-                self.missing = Some((node, value.clone()));
-                self.now = self.calm_from + SPREAD_WITHIN;
-                panic!("n{node} lacks the value {value}, {SPREAD_WITHIN} ms after the last fault");
-            }
-        }
-    }
-
-    /// Runs until no node has a deadline, and no message is in flight.
-    fn expect_sleep(&mut self) {
-        while self.step(self.calm_from + SLEEP_WITHIN) {}
-        assert!(
-            self.now <= self.calm_from + SLEEP_WITHIN,
-            "a node is still awake long after the last fault"
-        );
-    }
-
-    /// Moves on to the next event, and runs it unless it is after `end`. Returns whether it ran.
-    fn step(&mut self, end: Ms) -> bool {
-        let Some((node, event)) = self.next_event().filter(|_| self.now <= end) else {
-            return false;
-        };
-
-        let turns = self.turns.entry(self.now / 1000).or_default();
-        *turns += 1;
-        assert!(*turns < MAX_TURNS, "{MAX_TURNS} turns in one second");
-
-        for line in self.run_turn(node, event).lines() {
-            self.route(node, line);
-        }
-        true
-    }
-
-    /// Moves the clock to the next event, if there is any.
-    fn next_event(&mut self) -> Option<(usize, Event)> {
-        let deadlines = self.stars.iter().enumerate().filter_map(|(node, star)| {
-            let wait = star.poll_timeout()? - self.start;
-            Some((wait.as_micros().div_ceil(1000) as Ms, node))
-        });
-        if let Some((time, node)) = deadlines.min()
-            && self.queue.keys().next().is_none_or(|next| time < *next)
-        {
-            self.now = self.now.max(time);
-            return Some((node, Event::Deadline));
-        }
-
-        let mut first = self.queue.first_entry()?;
-        self.now = *first.key();
-        let event = first.get_mut().pop_front();
-        if first.get().is_empty() {
-            first.remove();
-        }
-        event
-    }
-
-    /// Runs one turn of a node, and returns its output. A read follows each write or message.
-    fn run_turn(&mut self, node: usize, event: Event) -> String {
-        let mut request = |fields: &str| {
-            self.last_msg_id += 1;
-            wire::request(&format!("n{node}"), self.last_msg_id, fields)
-        };
-        let input = match event {
-            Event::Setup(fields) => vec![request(&fields)],
-            Event::Write(value) => {
-                let write = request(&wire::broadcast(&value));
-                self.known[node].insert(value.clone());
-                self.history
-                    .entries
-                    .push((self.now, Entry::Write(node, value)));
-                vec![write, request(wire::READ)]
-            }
-            Event::Message(line) => vec![line, request(wire::READ)],
-            Event::Deadline => Vec::new(),
-            Event::Restart => {
-                // `init` may read the wall clock, which must have moved on.
-                std::thread::sleep(Duration::from_millis(1));
-                self.stars[node] = Star::default();
-                self.known[node].clear();
-                self.history.entries.push((self.now, Entry::Restart(node)));
-                vec![request(&wire::init(&format!("n{node}"), self.stars.len()))]
-            }
-        };
-
-        let (star, mut out) = (&mut self.stars[node], Vec::new());
-        let now = self.start + Duration::from_millis(self.now);
-        for line in input {
-            // A variation may ignore a message, as long as it keeps the promises.
-            if let Err(reason) = star.handle_line(now, line.as_bytes(), &mut out) {
-                let lines = self.history.ignored.entry(reason).or_default();
-                lines.push((self.now, line));
-            }
-        }
-        star.end_turn(now, &mut out);
-        String::from_utf8(out).unwrap()
-    }
-
-    /// Takes a line from the node `src` to the client, or through the network to another node.
-    fn route(&mut self, src: usize, line: &str) {
-        let json = json::parse(line).expect(line);
-        let message = Message::read(&json).expect(line);
-        let Some(dest) = message.dest.strip_prefix('n') else {
-            return self.check_reply(src, Body::decode(message.body).expect(line));
-        };
-        let dest = dest.parse().expect(line);
-
-        let delays = (self.network)(self.now, src, dest);
-        for delay in &delays {
-            self.schedule(self.now + delay, dest, Event::Message(line.into()));
-        }
-        if delays != [LATENCY] {
-            let end = self.now + delays.iter().max().unwrap_or(&0);
-            self.calm_from = self.calm_from.max(end);
-        }
-
-        let entry = Entry::Message(dest, line.into(), delays);
-        self.history.entries.push((self.now, entry));
-    }
-
-    fn check_reply(&mut self, node: usize, reply: Body) {
-        assert!(
-            !matches!(reply, Body::Error(_)),
-            "n{node} replies {reply:?}"
-        );
-        let Body::ReadOk(values) = reply else {
-            return;
-        };
-
-        let read = BTreeSet::from_iter(values.iter().cloned());
-        if let Some(value) = self.known[node].difference(&read).next() {
-            self.missing = Some((node, value.clone()));
-            panic!("n{node} reads {values:?}, which loses the value {value}");
-        }
-        assert!(
-            read.len() == values.len(),
-            "n{node} reads {values:?}, which has a value twice"
-        );
-        assert!(
-            read.is_subset(&self.written),
-            "n{node} reads {values:?}, which invents a value"
-        );
-        self.known[node] = read;
+    fn cut(&mut self, nodes: usize, longest: Ms) -> Event {
+        let (node, length) = (self.node(nodes), longest - self.time(longest / 2));
+        Event::Cut { node, length }
     }
 }

@@ -7,6 +7,9 @@
 //! | `message.rs` | `star/message.rs`: requests, replies, errors and values |
 //! | `json.rs` | `star/json.rs`: the parser and the writer |
 //! | `stdio.rs` | `star/stdio.rs` and `main`: the real process, over sockets |
+//!
+//! `cluster.rs` draws its runs as stories (`story.rs`), which `simulator.rs` plays and `shrink.rs`
+//! shortens if they fail.
 
 #[path = "../../src/star.rs"]
 #[allow(unused)] // No test calls `main`.
@@ -15,7 +18,9 @@ mod star;
 use star::*;
 
 mod grammar;
-mod history;
+mod shrink;
+mod simulator;
+mod story;
 mod timeline;
 mod wire;
 

@@ -1,0 +1,173 @@
+//! The cluster's tests pass the exercises' solutions, and hand over a story for each wrong star.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use super::{PAGE, Project, TRAP, find_solution};
+use crate::pages::read;
+use crate::processes::empty_dir;
+
+const BACKOFF: &str = "A capped backoff";
+const GO_BACK_N: &str = "Send each value once";
+const RESTART: &str = "Survive a restart, without a disk";
+
+const GAP_CHECK: &str = "offset > link.received";
+const HELLO: &str = " || !link.knows_us";
+
+/// Stars that lose a value: an exercise, a piece of its solution, and what replaces that piece.
+const WRONG_STARS: [(&str, &str, &str); 11] = [
+    (BACKOFF, ".min(2)", ""),
+    (BACKOFF, ".min(2)", ".min(3)"),
+    (GO_BACK_N, GAP_CHECK, "false"),
+    (
+        GO_BACK_N,
+        GAP_CHECK,
+        "!values.is_empty() && offset > link.received",
+    ),
+    (RESTART, TRAP, ""),
+    (
+        RESTART,
+        r#"body.count("yours")? != self.epoch"#,
+        r#"body.count("yours")? == 0"#,
+    ),
+    (
+        RESTART,
+        "..Link::default()",
+        "received: link.received, ..Link::default()",
+    ),
+    (
+        RESTART,
+        "link.flush_at = Some(now);",
+        "link.flush_at = (!self.is_hub).then_some(now);",
+    ),
+    (RESTART, HELLO, ""),
+    (
+        RESTART,
+        HELLO,
+        " || !link.knows_us && { link.tries += 1; link.tries < 5 }",
+    ),
+    (
+        RESTART,
+        HELLO,
+        " || !link.knows_us && { link.tries += 1; link.tries < 10 }",
+    ),
+];
+
+/// The star as `examples` writes it out.
+struct Home(Project);
+
+impl Home {
+    const HUBCAST: &str = env!("CARGO_BIN_EXE_hubcast");
+
+    fn new(name: &str) -> Home {
+        let dir = empty_dir(name);
+        let output = Command::new(Home::HUBCAST)
+            .arg("examples")
+            .arg(&dir)
+            .output();
+        assert!(output.unwrap().status.success());
+        Home(Project(dir.join("star")))
+    }
+
+    /// Runs a test that must fail. Returns what it prints, its story, and what its `trace` prints.
+    fn fail(&self, diff: &str, command: &str) -> [String; 3] {
+        let printed = self.0.run(diff, command);
+        let trace = printed.lines().find(|it| it.contains("hubcast trace "));
+        let trace = trace.unwrap_or_else(|| panic!("no story for:\n{diff}\n{printed}"));
+
+        let path = trace.split(' ').find(|it| it.ends_with(".story")).unwrap();
+        let story = fs::read_to_string(self.0.0.join(path)).unwrap();
+        assert!(printed.contains(&story), "{printed}");
+
+        let programs = Path::new(Home::HUBCAST).parent().unwrap().display();
+        let traced = self
+            .0
+            .run(diff, &format!("PATH='{programs}':$PATH {trace}"));
+        [printed, story, traced]
+    }
+}
+
+#[test]
+#[ignore = "builds the star's tests four times: ./run.sh lesson"]
+fn the_clusters_tests_pass_each_solution() {
+    let project = Project::copy("exercises");
+    let plain = "./run.sh test --test star cluster";
+    let with_restarts = &*format!("RESTARTS=1 {plain}");
+    assert!(read(PAGE).contains(with_restarts));
+
+    for title in [BACKOFF, GO_BACK_N, "A second hub", RESTART] {
+        let command = if title == RESTART {
+            with_restarts
+        } else {
+            plain
+        };
+        let printed = project.run(&find_solution(title), command);
+        assert!(printed.contains("result: ok. 4 "), "{title}:\n{printed}");
+    }
+    assert!(!project.0.join("target/stories").exists());
+    assert!(!project.0.join("target/quick").exists());
+}
+
+#[test]
+#[ignore = "builds the star's tests for each wrong star: ./run.sh lesson"]
+fn each_wrong_star_leaves_a_short_story_with_a_missing_value() {
+    let home = Home::new("wrong-stars");
+    for (title, right, wrong) in WRONG_STARS {
+        let diff = find_solution(title).replace(right, wrong);
+        let diff = diff.replace("knows_us: bool,", "knows_us: bool, tries: u32,");
+        let command = format!(
+            "RESTARTS={} cargo test survived",
+            u8::from(title == RESTART)
+        );
+        let [_, story, traced] = home.fail(&diff, &command);
+
+        let events = story.lines().filter(|it| it.starts_with(char::is_numeric));
+        assert!(events.count() <= 10, "{story}");
+        assert_ne!(story.contains(" kill "), story.contains("\nexpect all\n"));
+        assert!(traced.contains("missing"), "{wrong}:\n{story}\n{traced}");
+    }
+}
+
+#[test]
+#[ignore = "builds the star's tests: ./run.sh lesson"]
+fn a_panic_shows_its_line_once_and_its_seed_repeats_it() {
+    let home = Home::new("panicking-star");
+    let diff = "- link.acked = ack;\n+ link.acked = ack; assert!(ack < 3);";
+
+    let [printed, story, traced] = home.fail(diff, "cargo test cluster::random");
+    assert_eq!(printed.matches("panicked at").count(), 1, "{printed}");
+    assert!(printed.contains("src/star.rs:"), "{printed}");
+    assert_eq!(story.matches(" broadcast ").count(), 3, "{story}");
+    assert!(traced.contains("ack < 3"), "{traced}");
+
+    let seed = story.split_whitespace().find(|it| it.starts_with("SEED="));
+    let command = format!("{} cargo test cluster::random", seed.unwrap());
+    assert_eq!(home.fail(diff, &command)[1], story);
+}
+
+#[test]
+#[ignore = "builds the star's tests: ./run.sh lesson"]
+fn each_failing_test_keeps_its_own_story_and_its_panic() {
+    let home = Home::new("renamed-field");
+    let diff = "- (\"offset\", &link.acked),\n+ (\"seq\", &link.acked),";
+
+    let [printed, ..] = home.fail(diff, "cargo test -- cluster a_leaf_sends_a_new_value");
+    assert!(printed.contains("ignored: offset is missing"), "{printed}");
+    assert_eq!(printed.matches("panicked at").count(), 4 + 1, "{printed}");
+    assert_eq!(
+        home.0.0.join("target/stories").read_dir().unwrap().count(),
+        4
+    );
+}
+
+#[test]
+#[ignore = "builds the star's tests: ./run.sh lesson"]
+fn the_story_of_a_wrong_read_ends_with_that_read() {
+    let diff = "- link.acked = ack;\n+ link.acked = ack; self.values.clear();";
+    let [_, story, _] = Home::new("forgetful-star").fail(diff, "cargo test cluster::every_fate");
+    assert!(
+        story.ends_with("0 broadcast n1 500\n1201 read n1\n"),
+        "{story}"
+    );
+}
