@@ -14,7 +14,8 @@ def reply_to(body):
         reply["msgs"] = {key: [[place, logs[key][place]] for place in range(start, len(logs[key]))]
                          for key, start in body["offsets"].items() if key in logs}
     if body["type"] == "commit_offsets":
-        committed.update(body["offsets"])
+        for key, offset in body["offsets"].items():
+            committed[key] = max(offset, committed.get(key, 0))
     if body["type"] == "list_committed_offsets":
         reply["offsets"] = {key: committed[key] for key in body["keys"] if key in committed}
     return reply
