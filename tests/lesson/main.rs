@@ -8,6 +8,7 @@
 //!
 //! - **Chapters.** Each program, story and output has a hidden marker; see `programs.rs`. A
 //!   listing may omit lines of output, but otherwise only times may differ.
+//! - **Python programs** keep their promises under seeded faults; see `faults/table.py`.
 //! - **Reference pages and the README.** An `sh` block holds commands, and the next `text` block
 //!   shows output from the last one, in order. Virtual time makes these runs deterministic.
 //! - **Experiments** are applied to a copy of the star; see `experiments.rs`.
@@ -23,6 +24,7 @@
 mod commands;
 mod compare;
 mod experiments;
+mod faults;
 mod figures;
 mod json;
 mod links;
