@@ -658,3 +658,66 @@ fn every_broadcast_example_is_a_valid_story() {
 fn every_example_is_a_valid_story_for_its_workload() {
     check_examples(&["broadcast", "g-counter", "pn-counter", "kafka"]);
 }
+
+/// The events that the playground gets for a story.
+fn record(session: &Session, story: &str) -> Vec<Json<'static>> {
+    let (_, run) = session.act("9000000", "say The end.", story).unwrap();
+    run.get("lines").and_then(Json::as_array).unwrap().to_vec()
+}
+
+/// When a node went to sleep and until when, in milliseconds.
+fn list_sleeps(lines: &[Json<'_>], node: i64) -> Vec<(i64, Option<i64>)> {
+    let millis = |line, name| Some(int_field(line, name)? / 1000);
+    lines
+        .iter()
+        .filter(|line| str_field(line, "event") == "sleep" && int_field(line, "node") == Some(node))
+        .map(|line| (millis(line, "t").unwrap(), millis(line, "until")))
+        .collect()
+}
+
+#[test]
+fn a_stars_deadlines_are_recorded_on_the_storys_clock() {
+    let session = Session::start("deadlines", "--bin star");
+    for header in ["nodes 3", "nodes 3\nwarm"] {
+        let lines = record(&session, &format!("{header}\n10 broadcast n1 11\n"));
+        let (setup, story): (Vec<_>, Vec<_>) =
+            list_sleeps(&lines, 1).into_iter().partition(|it| it.0 <= 0);
+
+        assert_eq!(setup.last().unwrap().1, None);
+        assert_eq!(story, [(10, Some(1410)), (1210, None)]);
+        assert!(list_sleeps(&lines, 0).contains(&(110, Some(300))));
+        assert!(lines.is_sorted_by_key(|line| int_field(line, "t")));
+    }
+}
+
+#[test]
+fn a_star_sleeps_after_each_start_but_not_while_it_is_down() {
+    let session = Session::start("restarted-deadlines", "--bin star");
+    let story = "nodes 3\n0 cut n1\n10 broadcast n1 11\n10 kill n1\n20 kill n2\n30 start n2\n";
+    let lines = record(&session, story);
+
+    let kill = lines.iter().position(|it| str_field(it, "event") == "kill");
+    let (before, after) = lines.split_at(kill.unwrap());
+    assert_eq!(list_sleeps(before, 1), [(0, None), (10, Some(1410))]);
+    assert_eq!(list_sleeps(after, 1), []);
+    assert!(matches!(list_sleeps(after, 2)[..], [(30.., None)]));
+}
+
+#[test]
+fn only_a_star_in_a_story_has_its_deadlines_recorded() {
+    let has_deadlines = |args: &str| {
+        let dir = empty_dir("which-deadlines");
+        let printed = run_command(0, testbed(&dir, args)).stdout;
+        let report = printed.lines().find_map(|it| it.strip_prefix("report:"));
+        let report = dir.join(report.unwrap().trim());
+        let recording = std::fs::read_to_string(report.with_file_name("messages.jsonl"));
+        recording.unwrap().contains(r#""event":"sleep""#)
+    };
+
+    assert!(has_deadlines("trace --bin star"));
+    assert!(!has_deadlines("trace --bin flood"));
+    assert!(!has_deadlines("trace"));
+    assert!(!has_deadlines(
+        "test -w broadcast --bin star --virtual --time-limit 3"
+    ));
+}

@@ -68,6 +68,13 @@ pub enum Overdue {
     Silent,
 }
 
+/// What a simulated node's host sees after one of the node's turns.
+#[derive(Debug)]
+pub enum NodeState {
+    /// The node waits in `poll` until this deadline or, without one, until input arrives.
+    Asleep(Option<Instant>),
+}
+
 /// A run's nodes and clock.
 pub trait Host {
     /// The time since the run began.
@@ -109,6 +116,12 @@ pub trait Host {
 
     /// Called before each step of a story.
     fn handle_step(&mut self, _step: &Action) {}
+
+    /// Takes the time, node and resulting state of each turn since the last call, oldest first. A
+    /// [`Host::wait`] can span many turns, because it returns only for one that writes a line.
+    fn take_states(&mut self) -> Vec<(Instant, usize, NodeState)> {
+        Vec::new()
+    }
 
     /// A node's values, or the messages in its log. `None` if the host cannot inspect the node.
     fn held_values(&self, _node: usize) -> Option<Vec<i64>> {

@@ -6,8 +6,8 @@ use std::io::BufRead;
 
 use hubcast::time::Instant;
 
-use super::Host;
 use super::diagnosis::Diagnosis;
+use super::{Host, NodeState};
 use crate::support::failure::Failure;
 
 /// How to run a star that cannot be simulated. `trace` and `play` simulate any source of a star.
@@ -22,6 +22,11 @@ pub trait Node {
 
     /// When `end_turn` must be called next; `None` if no message is due.
     fn poll_timeout(&self) -> Option<Instant> {
+        None
+    }
+
+    /// What a story records about the turn that has just ended.
+    fn state(&self) -> Option<NodeState> {
         None
     }
 
@@ -71,6 +76,8 @@ pub struct SansIoHost {
     paused: BTreeMap<usize, Vec<Vec<u8>>>,
     /// The nodes that have had input since their last turn ended.
     awake: VecDeque<usize>,
+    /// See [`Host::take_states`].
+    states: Vec<(Instant, usize, NodeState)>,
 }
 
 impl SansIoHost {
@@ -95,6 +102,7 @@ impl SansIoHost {
             output: VecDeque::new(),
             paused: BTreeMap::new(),
             awake: VecDeque::new(),
+            states: Vec::new(),
         })
     }
 
@@ -106,7 +114,11 @@ impl SansIoHost {
         let mut out = Vec::new();
         match line {
             Some(line) => program.handle_line(self.now, line, &mut out),
-            None => program.end_turn(self.now, &mut out),
+            None => {
+                program.end_turn(self.now, &mut out);
+                let state = program.state().map(|state| (self.now, node, state));
+                self.states.extend(state);
+            }
         }
 
         let lines = BufRead::split(&out[..], b'\n').map_while(Result::ok);
@@ -179,6 +191,10 @@ impl Host for SansIoHost {
             }
         }
         Ok(self.output.pop_front())
+    }
+
+    fn take_states(&mut self) -> Vec<(Instant, usize, NodeState)> {
+        std::mem::take(&mut self.states)
     }
 
     fn kill(&mut self, node: usize) -> Result<(), Failure> {

@@ -113,6 +113,9 @@ pub enum RunEvent<'a, Payload> {
     Begin,
     /// A node's values changed. Only recorded in stories.
     Values { node: usize, values: Vec<i64> },
+    /// A simulated star's tick deadline changed: it waits in `poll` for input, but no longer than
+    /// `until`. Only recorded in stories.
+    Sleep { node: usize, until: Option<Instant> },
     /// From now on, [`RunEvent::Values`] comes only from the story's own reads and the final reads.
     Unpolled,
     /// The story ended. Later requests come from the checker.
@@ -216,6 +219,7 @@ impl<Payload> RunEvent<'_, Payload> {
             RunEvent::InputEnd => "input-end",
             RunEvent::Begin => "begin",
             RunEvent::Values { .. } => "values",
+            RunEvent::Sleep { .. } => "sleep",
             RunEvent::Unpolled => "unpolled",
             RunEvent::End => "end",
             RunEvent::Operation { step, .. } => step.name(),
@@ -323,6 +327,13 @@ impl RunEvent<'_, &[u8]> {
                 object.int("node", *node as i64);
                 object.list("values", values.iter().copied(), json::encode_int);
             }
+            RunEvent::Sleep { node, until } => {
+                object.int("node", *node as i64);
+                match until {
+                    Some(until) => object.int("until", until.as_micros() as i64),
+                    None => object.value("until", &Json::Null),
+                }
+            }
 
             // `encode` writes an operation's fields itself. The other events here have no fields.
             RunEvent::Heal
@@ -409,7 +420,7 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
             "flood" => RunEvent::Flood(Flood::decode(line)?),
             "input-end" => RunEvent::InputEnd,
 
-            // A story: its start, each change in the values that a node holds, the moment when the
+            // A story: its start, each change in a node's values or deadline, the moment when the
             // testbed stops polling the nodes for those values, and its end.
             "begin" => RunEvent::Begin,
             "values" => RunEvent::Values {
@@ -420,6 +431,10 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
                     .iter()
                     .filter_map(Json::as_int)
                     .collect(),
+            },
+            "sleep" => RunEvent::Sleep {
+                node: node()?,
+                until: count("until").map(Instant::from_micros),
             },
             "unpolled" => RunEvent::Unpolled,
             "end" => RunEvent::End,

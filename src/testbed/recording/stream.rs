@@ -160,15 +160,22 @@ impl Line {
             .is_some_and(|rest| rest.starts_with(b"\""))
     }
 
-    /// The line's text, with its timestamp made relative to `begin`. An earlier one is negative.
+    /// The line's text, with its timestamp and any deadline made relative to `begin`. An earlier
+    /// time is negative.
     pub fn text_since(&self, begin: Instant) -> String {
-        match self.split_time() {
-            Some((time, rest)) => {
-                let micros = time.as_micros() as i64 - begin.as_micros() as i64;
-                format!("{TIME}{micros}{}", String::from_utf8_lossy(rest))
-            }
-            None => String::from_utf8_lossy(&self.text).into_owned(),
+        let Some((time, rest)) = self.split_time() else {
+            return String::from_utf8_lossy(&self.text).into_owned();
+        };
+        let shift = |micros: u64| micros as i64 - begin.as_micros() as i64;
+
+        let mut rest = String::from_utf8_lossy(rest);
+        if self.is_event("sleep")
+            && let Some(until) = self.parse().and_then(|it| it.get("until")?.as_count())
+        {
+            let shifted = format!("\"until\":{}", shift(until));
+            rest = rest.replace(&format!("\"until\":{until}"), &shifted).into();
         }
+        format!("{TIME}{}{rest}", shift(time.as_micros()))
     }
 
     fn split_time(&self) -> Option<(Instant, &[u8])> {

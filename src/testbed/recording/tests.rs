@@ -109,6 +109,14 @@ fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<RunEvent<'st
             node: 1,
             values: vec![-2, 3],
         },
+        RunEvent::Sleep {
+            node: 1,
+            until: Some(Instant::from_micros(9)),
+        },
+        RunEvent::Sleep {
+            node: 1,
+            until: None,
+        },
         RunEvent::Unpolled,
         RunEvent::End,
         RunEvent::Operation {
@@ -139,6 +147,8 @@ const LINES: &str = r#"{"t":5,"event":"send","id":7,"message":{"src": "n0"}}
 {"t":5,"event":"input-end"}
 {"t":5,"event":"begin"}
 {"t":5,"event":"values","node":1,"values":[-2,3]}
+{"t":5,"event":"sleep","node":1,"until":9}
+{"t":5,"event":"sleep","node":1,"until":null}
 {"t":5,"event":"unpolled"}
 {"t":5,"event":"end"}
 {"t":5,"client":"c2","event":"info","op":"crash"}

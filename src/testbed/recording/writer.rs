@@ -70,6 +70,8 @@ pub struct Recording {
     pub has_begun: Arc<AtomicBool>,
     /// Each node's last recorded values.
     values: BTreeMap<usize, Vec<i64>>,
+    /// Each node's last recorded tick deadline.
+    deadlines: BTreeMap<usize, Option<Instant>>,
 }
 
 impl Recording {
@@ -94,6 +96,7 @@ impl Recording {
             has_values: false,
             has_begun: Arc::default(),
             values: BTreeMap::new(),
+            deadlines: BTreeMap::new(),
         })
     }
 
@@ -119,8 +122,9 @@ impl Recording {
         kind: &str,
         nodes: &[usize],
     ) -> Result<(), Failure> {
-        // A restarted node's values are recorded again, even if unchanged.
+        // A restarted node's values and deadline are recorded again, even if unchanged.
         self.values.retain(|node, _| !nodes.contains(node));
+        self.deadlines.retain(|node, _| !nodes.contains(node));
 
         let event = RunEvent::Nodes {
             change,
@@ -142,6 +146,19 @@ impl Recording {
         }
         self.values.insert(node, values.clone());
         self.record(now, RunEvent::Values { node, values })
+    }
+
+    /// Records a node's tick deadline, if it has changed.
+    pub fn record_sleep(
+        &mut self,
+        now: Instant,
+        node: usize,
+        until: Option<Instant>,
+    ) -> Result<(), Failure> {
+        if !self.has_values || self.deadlines.insert(node, until) == Some(until) {
+            return Ok(());
+        }
+        self.record(now, RunEvent::Sleep { node, until })
     }
 
     /// Records the start of the story, once all nodes are ready.

@@ -8,7 +8,7 @@ use hubcast::time::Instant;
 use super::process::{MAX_TURN, Stepper, TurnEnd};
 use crate::nodes::diagnosis::{Diagnosis, ProcessState};
 use crate::nodes::sans_io::{FOR_REAL_TIME, Node};
-use crate::nodes::{GAP_NOTE, NodeLog};
+use crate::nodes::{GAP_NOTE, NodeLog, NodeState};
 use crate::support::failure::Failure;
 use crate::support::words::{abridge, plural};
 
@@ -120,6 +120,10 @@ impl Node for SteppedStar {
             TurnEnd::Asleep(deadline) => deadline,
             TurnEnd::Exited(_) | TurnEnd::Stuck | TurnEnd::NeedsRealTime => None,
         }
+    }
+
+    fn state(&self) -> Option<NodeState> {
+        matches!(self.state, TurnEnd::Asleep(_)).then(|| NodeState::Asleep(self.poll_timeout()))
     }
 
     fn has_exited(&self) -> bool {

@@ -238,6 +238,8 @@ impl Engine<'_> {
                     // those must not be counted as retransmissions.
                     self.transport.reset_streams(node);
                 }
+                // A simulated node finishes its turn before it dies.
+                self.record_states()?;
                 self.recording
                     .record_nodes(now, NodeChange::Kill, kind, &nodes)?;
                 nodes

@@ -352,6 +352,7 @@ impl<'a> Engine<'a> {
         let before = self.host.now();
         let received = self.host.wait(until);
         self.adjust_for_suspension();
+        self.record_states()?;
 
         match received? {
             Some((node, line)) => self.handle_line(node, &line)?,

@@ -14,6 +14,7 @@ use std::time::Duration;
 use super::events::Queued;
 use super::requests::write_members;
 use super::{CLIENT_TIMEOUT, Engine, Phase};
+use crate::nodes::NodeState;
 use crate::recording::event::RunEvent;
 use crate::story::Action;
 use crate::support::failure::Failure;
@@ -117,6 +118,16 @@ impl Engine<'_> {
             values.sort_unstable();
         }
         self.record_values(now, node, values)
+    }
+
+    /// Records what the host has seen of the nodes, each state at the time of its turn.
+    pub(super) fn record_states(&mut self) -> Result<(), Failure> {
+        for (at, node, state) in self.host.take_states() {
+            match state {
+                NodeState::Asleep(until) => self.recording.record_sleep(at, node, until)?,
+            }
+        }
+        Ok(())
     }
 
     /// Records each node's values at time `at`, if the host can inspect them.
