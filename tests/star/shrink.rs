@@ -9,8 +9,8 @@ use std::sync::Once;
 use crate::simulator::Simulator;
 use crate::story::{Event, Ms, Route, Story};
 
-/// Shrinking stops once its runs have taken this many turns.
-const BUDGET: usize = 100_000;
+/// Shrinking stops once its runs have cost this many turns.
+const BUDGET: usize = 60_000;
 
 /// How long `trace` goes on after a story's last event.
 const TRACE_WAITS: Ms = 10_000;
@@ -54,7 +54,7 @@ fn shrink(mut best: Run, promise: Promise) -> Run {
             story.events.drain(start..before.min(start + size));
 
             let run = Run::play(story, promise);
-            turns += run.simulator.turns.values().sum::<usize>();
+            turns += run.simulator.cost;
             if run.place() == best.place() {
                 best = run;
             }

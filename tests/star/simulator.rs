@@ -19,6 +19,9 @@ const LATENCY: Ms = 100;
 /// No correct star comes near this many turns in one second.
 const MAX_TURNS: usize = 20_000;
 
+/// Nor does it need a line of this many bytes, for the few values of a run.
+const MAX_LINE: usize = 32 << 10;
+
 /// What the clients see of a node. They read it in every turn in which it has input.
 pub enum Seen {
     Write(String),
@@ -54,7 +57,9 @@ pub struct Simulator {
     /// The route of each message since the story began.
     pub sent: Vec<Route>,
     /// How many turns there have been in each second. Each arrival counts as one.
-    pub turns: BTreeMap<Ms, usize>,
+    turns: BTreeMap<Ms, usize>,
+    /// All the turns so far, and one more for every 100 bytes of a line.
+    pub cost: usize,
     /// The lines that the nodes have ignored, for each reason.
     pub ignored: BTreeMap<String, Vec<(Ms, String)>>,
 }
@@ -193,6 +198,7 @@ impl Simulator {
     fn count_turn(&mut self) {
         let turns = self.turns.entry(self.now / 1000).or_default();
         *turns += 1;
+        self.cost += 1;
         assert!(*turns < MAX_TURNS, "{MAX_TURNS} turns in one second");
     }
 
@@ -209,6 +215,9 @@ impl Simulator {
         star.end_turn(now, &mut out);
 
         for line in str::from_utf8(&out).unwrap().lines() {
+            assert!(line.len() < MAX_LINE, "n{node} sends {} bytes", line.len());
+            self.cost += line.len() / 100;
+
             let json = json::parse(line).expect(line);
             let message = Message::read(&json).expect(line);
             if let Some(dest) = message.dest.strip_prefix('n') {
