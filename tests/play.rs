@@ -721,3 +721,75 @@ fn only_a_star_in_a_story_has_its_deadlines_recorded() {
         "test -w broadcast --bin star --virtual --time-limit 3"
     ));
 }
+
+/// A story of broadcasts on five nodes, among faults of the network.
+fn draw_story(seed: u64) -> String {
+    let mut random = random::Random::new(seed);
+    let warm = if random.chance(50) { "warm" } else { "" };
+    let mut story = format!("nodes 5\nlatency {}\n{warm}\n", 1 + random.below(150));
+
+    let mut at = 0;
+    for value in 11..19 {
+        let leaf = 1 + random.below(4);
+        let fault = match random.below(4) {
+            0 => format!("lose n0 n{leaf}"),
+            1 => format!("delay n{leaf} n0 by 600"),
+            2 => format!("duplicate n0 n{leaf} after 300"),
+            _ => format!("cut n{leaf}\n{} heal", at + 150),
+        };
+        story += &format!(
+            "{at} broadcast n{} {value}\n{at} {fault}\n",
+            random.below(5)
+        );
+        at += 151 + random.below(800);
+    }
+    story
+}
+
+/// When each node first had each value of such a story, by node and value.
+type FirstTimes = BTreeMap<(String, i64), i64>;
+
+/// Returns the times according to the messages, and according to the `values` events.
+fn find_first_times(lines: &[Json<'_>]) -> (FirstTimes, FirstTimes) {
+    let (mut arrived, mut recorded) = (FirstTimes::new(), FirstTimes::new());
+    let mut messages = BTreeMap::new();
+    for line in lines {
+        let note = |times: &mut FirstTimes, node: &str, holder: &Json<'_>| {
+            let list = holder.get("values").and_then(Json::as_array);
+            let values = list.into_iter().flatten().chain(holder.get("message"));
+            for value in values.filter_map(Json::as_int).filter(|value| *value > 10) {
+                let at = int_field(line, "t").unwrap();
+                times.entry((node.into(), value)).or_insert(at);
+            }
+        };
+
+        let id = int_field(line, "id");
+        match str_field(line, "event") {
+            event @ ("send" | "recv") => {
+                let message = messages.entry(id).or_insert(line.get("message")).unwrap();
+                if event == "recv" || str_field(message, "src").starts_with('c') {
+                    let body = message.get("body").unwrap();
+                    note(&mut arrived, str_field(message, "dest"), body);
+                }
+            }
+            "values" => {
+                let node = format!("n{}", int_field(line, "node").unwrap());
+                note(&mut recorded, &node, line);
+            }
+            _ => {}
+        }
+    }
+    (arrived, recorded)
+}
+
+#[test]
+fn a_value_is_recorded_when_it_arrives() {
+    for args in ["--bin star", ""] {
+        let session = Session::start("arrivals", args);
+        for story in (0..12).map(draw_story) {
+            let (arrived, recorded) = find_first_times(&record(&session, &story));
+            assert_eq!(arrived.len(), 5 * 8, "play {args}\n{story}");
+            assert_eq!(recorded, arrived, "play {args}\n{story}");
+        }
+    }
+}

@@ -57,6 +57,10 @@ use intake::StoppedReader;
 pub use node_log::{GAP_NOTE, NodeLog, is_log_truncated, log_path, read_log, read_log_since};
 use stalls::Stall;
 
+/// Per-message snapshots stop once a node holds more than this many values. Each snapshot lists
+/// them all, so without a limit a story's cost would be quadratic in its length.
+pub const MAX_WATCHED: usize = 250;
+
 /// What a node was doing when its reply to `init` or `topology` was due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Overdue {
@@ -73,6 +77,8 @@ pub enum Overdue {
 pub enum NodeState {
     /// The node waits in `poll` until this deadline or, without one, until input arrives.
     Asleep(Option<Instant>),
+    /// The node has these values, or these messages in its log.
+    Holding(Vec<i64>),
 }
 
 /// A run's nodes and clock.
@@ -121,11 +127,6 @@ pub trait Host {
     /// [`Host::wait`] can span many turns, because it returns only for one that writes a line.
     fn take_states(&mut self) -> Vec<(Instant, usize, NodeState)> {
         Vec::new()
-    }
-
-    /// A node's values, or the messages in its log. `None` if the host cannot inspect the node.
-    fn held_values(&self, _node: usize) -> Option<Vec<i64>> {
-        None
     }
 
     /// Whether all nodes are known to be idle until they get more input.

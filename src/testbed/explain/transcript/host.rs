@@ -8,8 +8,8 @@ use hubcast::message::Message;
 use hubcast::time::Instant;
 
 use super::{Cause, LaneMark, Style, Tracer};
-use crate::nodes::Host;
 use crate::nodes::cluster::Next;
+use crate::nodes::{Host, MAX_WATCHED, NodeState};
 use crate::story::Action;
 use crate::support::failure::Failure;
 use crate::world::network::{DropReason, MessageFault, Timing};
@@ -39,13 +39,19 @@ impl Host for Tracer<'_> {
                     self.begin_event(Cause::Timer);
                     let events = self.simulation.take_events(node)?;
                     self.describe_events(node, events);
+                    self.note_values(node);
                 }
                 Some(Next::Event(never)) => match never {},
-                None => match self.arrivals.pop_front() {
-                    Some((_, line, Some(packet))) => self.receive(packet, &line)?,
-                    Some((node, line, None)) => self.receive_line(node, &line)?,
-                    None => return Ok(None),
-                },
+                None => {
+                    let Some((node, line, packet)) = self.arrivals.pop_front() else {
+                        return Ok(None);
+                    };
+                    match packet {
+                        Some(packet) => self.receive(packet, &line)?,
+                        None => self.receive_line(node, &line)?,
+                    }
+                    self.note_values(node);
+                }
             }
         }
     }
@@ -89,16 +95,8 @@ impl Host for Tracer<'_> {
         self.describe_step(step);
     }
 
-    fn held_values(&self, node: usize) -> Option<Vec<i64>> {
-        let values = if self.is_down(node) {
-            Vec::new()
-        } else if self.story.is_log() {
-            let messages = self.log(node);
-            messages.filter_map(|text| text.parse().ok()).collect()
-        } else {
-            self.values(node).iter().collect()
-        };
-        Some(values)
+    fn take_states(&mut self) -> Vec<(Instant, usize, NodeState)> {
+        std::mem::take(&mut self.states)
     }
 
     fn is_idle(&self) -> bool {
@@ -118,6 +116,23 @@ impl Host for Tracer<'_> {
 }
 
 impl Tracer<'_> {
+    /// Notes which values `node` has after a turn, for the recording.
+    fn note_values(&mut self, node: usize) {
+        if !self.is_watched || self.is_down(node) {
+            return;
+        }
+
+        let values: Vec<i64> = if self.story.is_log() {
+            let messages = self.log(node);
+            messages.filter_map(|text| text.parse().ok()).collect()
+        } else {
+            self.values(node).iter().collect()
+        };
+        self.is_watched = values.len() <= MAX_WATCHED;
+        self.states
+            .push((self.now(), node, NodeState::Holding(values)));
+    }
+
     /// Attributes the sentences that follow to `cause`, and dates them to the current time.
     fn begin_event(&mut self, cause: Cause) {
         self.cause = cause;

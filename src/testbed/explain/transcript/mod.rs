@@ -45,7 +45,7 @@ use hubcast::workload::json_set::JsonBroadcast;
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
 use crate::nodes::simulation::Simulation;
-use crate::nodes::{Host, cluster};
+use crate::nodes::{Host, NodeState, cluster};
 use crate::recording::writer::Recording;
 use crate::run::engine::{Engine, ProgressLine};
 use crate::run::options::{Concurrency, Job, Options};
@@ -191,6 +191,10 @@ struct Tracer<'a> {
     accepted: BTreeSet<i64>,
     /// The time of the event being described, which new sentences carry.
     last_event: Instant,
+    /// See [`Host::take_states`].
+    states: Vec<(Instant, usize, NodeState)>,
+    /// Whether the nodes still have few enough values to list them after each turn.
+    is_watched: bool,
     transcript: Transcript,
 }
 
@@ -214,6 +218,8 @@ impl<'a> Tracer<'a> {
             requests: BTreeMap::new(),
             accepted: BTreeSet::new(),
             last_event: Instant::ZERO,
+            states: Vec::new(),
+            is_watched: true,
             transcript: Transcript::default(),
         }
     }

@@ -349,21 +349,15 @@ impl<'a> Engine<'a> {
             until = until.min(self.host.now() + interactive_steps::INTERVAL);
         }
 
-        let before = self.host.now();
         let received = self.host.wait(until);
         self.adjust_for_suspension();
         self.record_states()?;
 
         match received? {
-            Some((node, line)) => self.handle_line(node, &line)?,
-            None if self.has_transcript => {
-                // A node may have received values before the wait without sending anything.
-                self.record_known_values(before)?;
-                self.handle_next_event()?;
-            }
-            None => {}
+            Some((node, line)) => self.handle_line(node, &line),
+            None if self.has_transcript => self.handle_next_event(),
+            None => Ok(()),
         }
-        self.record_known_values(self.host.now())
     }
 
     /// Converts a time to the clock of timelines and reports, which in a story starts with it.

@@ -14,7 +14,7 @@ use std::time::Duration;
 use super::events::Queued;
 use super::requests::write_members;
 use super::{CLIENT_TIMEOUT, Engine, Phase};
-use crate::nodes::NodeState;
+use crate::nodes::{MAX_WATCHED, NodeState};
 use crate::recording::event::RunEvent;
 use crate::story::Action;
 use crate::support::failure::Failure;
@@ -23,10 +23,6 @@ use hubcast::time::Instant;
 
 /// How often `play` polls an external node.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-
-/// Per-message snapshots stop once a node holds more than this many values. Each snapshot lists
-/// them all, so without a limit a story's cost would be quadratic in its length.
-const MAX_WATCHED: usize = 250;
 
 impl Engine<'_> {
     /// Takes each node's first snapshot and, in `play`, starts polling.
@@ -125,17 +121,7 @@ impl Engine<'_> {
         for (at, node, state) in self.host.take_states() {
             match state {
                 NodeState::Asleep(until) => self.recording.record_sleep(at, node, until)?,
-            }
-        }
-        Ok(())
-    }
-
-    /// Records each node's values at time `at`, if the host can inspect them.
-    pub(super) fn record_known_values(&mut self, at: Instant) -> Result<(), Failure> {
-        if self.has_transcript && self.phase == Phase::Load && self.is_watching() {
-            for node in 0..self.node_ids.len() {
-                let values = self.host.held_values(node).unwrap_or_default();
-                self.record_values(at, node, values)?;
+                NodeState::Holding(values) => self.record_values(at, node, values)?,
             }
         }
         Ok(())
