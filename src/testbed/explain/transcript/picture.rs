@@ -12,7 +12,6 @@ use super::{Fate, HUB, Kind, LaneMark, Transcript, Transfer, spaced};
 use crate::explain::causes::diagram::Sentence;
 use crate::story::{Action, Story};
 use crate::support::html::escape_html;
-use crate::support::terminal::wrap;
 use crate::support::words::join;
 use crate::world::network::Timing;
 use hubcast::time::Instant;
@@ -65,7 +64,7 @@ const LATENCY_HEIGHT: u64 = 56;
 /// The shortest time that [`LATENCY_HEIGHT`] may stand for, since a story may have no latency.
 const MIN_LATENCY_MICROS: u64 = 20_000;
 
-/// An upper bound on the average character width, even in a wide font.
+/// The room that a line allows for each character, which is enough for prose even in a wide font.
 const CHAR_WIDTH: usize = 8;
 
 /// The same for the title's larger font.
@@ -182,11 +181,48 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     picture.into_svg(&title, height)
 }
 
-/// The lines of the title, which is the story's opening comment.
-fn read_title(story: &Story) -> Vec<String> {
+/// The title, which is the story's opening comment.
+fn read_title(story: &Story) -> String {
     let comments = story.text.lines().map_while(|line| line.strip_prefix('#'));
-    let comments: Vec<&str> = comments.map(str::trim).collect();
-    wrap(&comments.join(" "), (WIDTH - 2 * MARGIN) / TITLE_CHAR_WIDTH)
+    join(comments.map(str::trim), " ")
+}
+
+/// Wraps `text` into lines that fit `columns`: at a space if there is one, or else within a word.
+fn wrap(mut text: &str, columns: usize) -> Vec<String> {
+    let mut lines = Vec::new();
+    while let Some((end, next)) = find_overflow(text, columns) {
+        let space = text[..end + next.len_utf8()].rfind(' ');
+        let (line, rest) = text.split_at(space.unwrap_or(end));
+        lines.push(line.into());
+        text = rest.trim_start();
+    }
+    lines.push(text.into());
+    lines
+}
+
+/// The first character that does not fit `columns`, by count or by width, with its offset in bytes.
+fn find_overflow(text: &str, columns: usize) -> Option<(usize, char)> {
+    let (mut count, mut width) = (0, 0.0);
+    text.char_indices().find(|&(_, character)| {
+        count += 1;
+        width += estimate_width(character);
+        count > columns || width > columns as f64
+    })
+}
+
+/// A generous guess at a character's width, in columns. SVG cannot wrap text, and only the viewer
+/// knows the font.
+fn estimate_width(character: char) -> f64 {
+    match character {
+        ' ' | 'i' | 'j' | 'l' | '.' | ',' => 0.55,
+        'f' | 'r' | 't' | ':' | ';' | '(' | ')' | '[' | ']' | '-' => 0.75,
+        'm' | 'w' | 'M' | 'W' | '@' | '%' => 1.85,
+        'A'..='Z' | '&' => 1.5,
+        ..='~' => 1.15,
+        // Symbols and emoji are even wider than Chinese characters.
+        '\u{2190}'..='\u{2BFF}' | '\u{10000}'.. => 2.5,
+        _ => 2.0,
+    }
 }
 
 /// The lines of text at each time, in microseconds. A message gets rows for its arrow, but no text
@@ -227,8 +263,8 @@ impl Picture {
     }
 
     /// Puts what has been drawn on a background, in a complete document.
-    fn into_svg(self, title: &[String], height: u64) -> String {
-        let label = escape_html(&title.join(" "));
+    fn into_svg(self, title: &str, height: u64) -> String {
+        let label = escape_html(title);
         format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{WIDTH}\" height=\"{height}\" \
              viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" aria-label=\"{label}\" \
@@ -241,11 +277,11 @@ impl Picture {
     }
 
     /// Draws the title and the nodes' names. Returns the names' y position.
-    fn draw_heading(&mut self, title: &[String], nodes: usize) -> u64 {
+    fn draw_heading(&mut self, title: &str, nodes: usize) -> u64 {
         const TITLE_Y: u64 = 30;
 
         let mut y = TITLE_Y;
-        for line in title {
+        for line in &wrap(title, (WIDTH - 2 * MARGIN) / TITLE_CHAR_WIDTH) {
             self.text(MARGIN, y, "font-weight=\"600\" font-size=\"17\"", line);
             y += LINE_HEIGHT;
         }
