@@ -327,3 +327,42 @@ fn a_trace_counts_surplus_messages_but_shows_every_scripted_drop() {
         ]);
     }
 }
+
+#[test]
+fn without_a_transcript_captions_come_before_the_evidence() {
+    let story = "nodes 3\n0 say First.\n0 broadcast n1 4711\n500 read n2\n600 say Second.\n";
+    let command = trace_story(&empty_dir("captions"), story, "--bin flood");
+    let printed = run_command(0, command).stdout;
+
+    let (before, evidence) = printed.split_once("4711").unwrap();
+    before.assert_contains_all(&["First.", "Second."]);
+    evidence.assert_lacks("Second.");
+    evidence.assert_contains("0.500 s");
+}
+
+#[test]
+fn wide_and_unbroken_text_fits_the_picture() {
+    // Each character's width is in ems, in Arial or its usual fallback.
+    for (character, ems) in [('丢', 1.0), ('W', 0.94), ('$', 0.56), ('🙂', 1.25)] {
+        let word = character.to_string().repeat(5);
+        let text = word.repeat(30) + &format!(" {word}").repeat(30);
+        let story = format!("# {text}\nnodes 3\n0 say {text}\n0 broadcast n1 11\n");
+        let dir = empty_dir("wide");
+        let printed = run_command(0, trace_story(&dir, &story, "--bin star")).stdout;
+        let report = printed.lines().find_map(|it| it.strip_prefix("report:"));
+        let path = dir.join(report.unwrap().trim()).with_file_name("story.svg");
+        let svg = std::fs::read_to_string(path).unwrap();
+
+        let mut total = 0;
+        for line in svg.lines().filter(|line| line.starts_with("<text")) {
+            let number = |name: &str| -> Option<f64> {
+                line.split_once(name)?.1.split('"').nth(1)?.parse().ok()
+            };
+            let count = line.matches(character).count();
+            let width = count as f64 * ems * number("font-size=").unwrap_or(14.0);
+            assert!(number(" x=").unwrap() + width <= 900.0, "too wide: {line}");
+            total += count;
+        }
+        assert_eq!(total, 600, "the title and the caption should be complete");
+    }
+}

@@ -25,10 +25,10 @@ use crate::recording::reader::Files;
 use crate::report::store::RunDir;
 use crate::report::store::entry::{Entry, Status};
 use crate::report::summary::{Layout, Screen};
-use crate::story::{Action, Story, Subject, WORKLOADS};
+use crate::story::{Story, Subject, WORKLOADS};
 use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
-use account::{Account, describe_caption};
+use account::{Account, describe_captions};
 
 /// Arguments to `trace`.
 #[derive(Clone, Debug, Default)]
@@ -263,7 +263,7 @@ fn report_abort(
     let transcript = program.and_then(|program| star::narrate_aborted(story, program, &run));
     match &transcript {
         Some(transcript) => print(&transcript.text),
-        None => print_captions(story),
+        None => print(&describe_captions(story)),
     }
 
     let sentences = transcript.unwrap_or_default().sentences;
@@ -273,15 +273,6 @@ fn report_abort(
         ..ending.notes()
     };
     write_report(story, program, source, &notes, dir, &sentences)
-}
-
-/// Prints the text of every `say` step.
-fn print_captions(story: &Story) {
-    for (at, action) in &story.actions {
-        if let Action::Say(text) = action {
-            print(&describe_caption(*at, text));
-        }
-    }
 }
 
 fn write_picture(story: &Story, transcript: &Transcript, dir: &RunDir) -> Result<(), Failure> {

@@ -47,7 +47,7 @@ impl Account<'_> {
     pub fn text(&self) -> String {
         let mut text = match self.transcript {
             Some(transcript) => transcript.text.clone(),
-            None => self.explain_missing_transcript(),
+            None => describe_captions(self.story) + &self.explain_missing_transcript(),
         };
 
         let items = self.choose_items();
@@ -64,9 +64,9 @@ impl Account<'_> {
         }
         text += &self.describe_node_trouble();
 
-        // A transcript has the captions, the reads and the number of messages already.
+        // A transcript has the reads and the number of messages already.
         if self.transcript.is_none() {
-            text += &describe_captions_and_reads(self.story, self.run);
+            text += &describe_reads(self.story, self.run);
         }
 
         // The nodes' logs may have lines that no trace shows. After a failure, quote one log.
@@ -234,27 +234,30 @@ fn describe_traffic(run: &Recorded<'_>) -> String {
     format!("The nodes sent {messages}{requests}.\n")
 }
 
-/// Lists every `say` caption and read result, in story order.
-fn describe_captions_and_reads(story: &Story, run: &Recorded<'_>) -> String {
+/// Lists the text of every `say` step.
+pub fn describe_captions(story: &Story) -> String {
+    let mut text = String::new();
+    for (at, action) in &story.actions {
+        if let Action::Say(caption) = action {
+            text += &describe_caption(*at, caption);
+        }
+    }
+    text
+}
+
+/// Lists the result of every step that reads.
+fn describe_reads(story: &Story, run: &Recorded<'_>) -> String {
     let is_read =
         |each: &&Operation<'_>| each.node.is_some() && READ_REQUESTS.contains(&each.kind.as_str());
     // The nth step that reads belongs to the nth recorded read, because the checker's final reads
     // come after the story's own.
-    let mut reads = run.operations.iter().filter(is_read);
-
-    let mut text = String::new();
-    for (at, action) in &story.actions {
-        match action {
-            Action::Say(caption) => text += &describe_caption(*at, caption),
-            Action::Read(_) | Action::Committed(_) => {
-                if let Some(read) = reads.next() {
-                    text += &describe_read_step(run, read);
-                }
-            }
-            _ => {}
-        }
-    }
-    text
+    story
+        .actions
+        .iter()
+        .filter(|(_, action)| matches!(action, Action::Read(_) | Action::Committed(_)))
+        .zip(run.operations.iter().filter(is_read))
+        .map(|(_, read)| describe_read_step(run, read))
+        .collect()
 }
 
 /// Says when and where a read happened, and what it returned or why it failed.
@@ -269,6 +272,6 @@ fn describe_read_step(run: &Recorded<'_>, read: &Operation<'_>) -> String {
 }
 
 /// Prefixes the text of a `say` step with its time.
-pub fn describe_caption(at: Instant, text: &str) -> String {
+fn describe_caption(at: Instant, text: &str) -> String {
     fill(&format!("at {:.3} s: {text}", at.as_secs_f64()))
 }
