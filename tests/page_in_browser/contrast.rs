@@ -3,11 +3,21 @@
 use crate::page::Page;
 
 /// Checks the contrast that WCAG 2.2 requires: 4.5:1 for text (1.4.3), and 3:1 for other visible
-/// parts (1.4.11).
+/// parts (1.4.11). The page must manage without `light-dark()`, which older browsers lack.
 pub fn check_contrast(page: &mut Page, scheme: &str) {
     page.set_media(scheme, "no-preference");
     page.eval("all('details').forEach(each => { each.open = true; }); drawn()");
     page.eval(CONTRAST);
+    page.eval(
+        "all('style').forEach(each => { each.textContent = each.textContent.replaceAll('light-dark(', 'unknown('); })",
+    );
+    page.check(
+        &format!("{scheme}: the page follows the system, unless a theme is chosen"),
+        &format!(
+            "['light', 'dark', 'system'].map(theme => {{ document.documentElement.dataset.theme = theme;
+               return light(behind(document.body)) > .5 ? 'light' : 'dark'; }}).join() === 'light,dark,{scheme}'"
+        ),
+    );
     page.check_none(
         &format!("{scheme}: all text has a contrast of 4.5"),
         "window.found = nonEmpty(texts()); found.filter(each => each[0] < 4.5).slice(0, 6)",
