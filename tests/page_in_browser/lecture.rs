@@ -11,14 +11,14 @@ const PROJECTOR: [u32; 2] = [1280, 720];
 const FLAWS: &str = r"nonEmpty(run.sentences).flatMap(({message, words}, step) => {
   showEvent(step);
   drawAll();
-  const parts = all('#caption, #say, #present, .pill, .numbers, .role rect, .node .name, .cell b, .mark span, .facts, #lanes, .legend li')
+  const parts = all('#caption, #say, #present, #play, #step, #keys, .status text, .pill, .numbers, .role rect, .node .name, .cell b, .mark span, .facts, #lanes, .legend li')
     .map(each => [each.id || each.parentNode.id || each.textContent, each.getBoundingClientRect()]).filter(([, box]) => box.width && box.height);
   const overlap = (a, b) => a.left + 1 < b.right && b.left + 1 < a.right && a.top + 1 < b.bottom && b.top + 1 < a.bottom;
   const flaws = parts.flatMap(([name, box], index) =>
     parts.slice(0, index).filter(other => other[0] !== name && overlap(box, other[1])).map(other => `${name} covers ${other[0]}`));
   if (parts.some(([, box]) => box.bottom > innerHeight) || $('streams').scrollHeight > $('streams').clientHeight + 1) flaws.push('too tall');
 
-  const caption = story.captions.findLast(([at]) => at <= t)?.[1] ?? '';
+  const caption = story.captions[run.sentences.slice(0, step + 1).filter(isSay).length - 1][1];
   if (step + 1 < run.sentences.length && !document.body.innerText.includes(caption)) flaws.push('no caption');
 
   if (message) {
@@ -28,6 +28,8 @@ const FLAWS: &str = r"nonEmpty(run.sentences).flatMap(({message, words}, step) =
     const tags = [['\u2715', /drops|never reaches/], ['late', /delays|late/], ['copy', /copy/]];
     for (const [tag, said] of tags) if (pill.querySelector('text').textContent.includes(tag) !== said.test(words)) flaws.push(tag);
     if (!$(`stream-${message.from}-${message.to}`)) flaws.push('no stream');
+    const {a, b} = pill.querySelector('.arrow').transform.baseVal[1].matrix;
+    if (a * (x2 - x1) + b * (y2 - y1) < 0.99 * Math.hypot(x2 - x1, y2 - y1)) flaws.push('points elsewhere');
   }
   return flaws.map(flaw => `step ${step}: ${flaw}`);
 })";
@@ -39,14 +41,31 @@ fn every_step_of_the_tour_fits_a_projector() {
     for nodes in ["nodes 5", "nodes 3"] {
         open_story(page, "tour", &TOUR.replace("nodes 3", nodes), "star");
         page.resize(PROJECTOR);
+        page.check(
+            "the legend fits",
+            "drawn().then(() => $('legend').getBoundingClientRect().bottom <= innerHeight)",
+        );
         page.click("present");
-        page.check_none(nodes, FLAWS);
+        // The projector at a zoom of 200%, 125% and 100%.
+        for size in [[640, 360], [1024, 576], PROJECTOR] {
+            page.resize(size);
+            page.check_none(&format!("{nodes} at {size:?}"), FLAWS);
+        }
     }
 
     page.check(
+        "an arrival highlights the streams that it changes, and a copy changes none",
+        "const rows = [each => each.payload.includes(15), each => each.isCopy].map(isIt => {
+           showEvent(run.sentences.findIndex(each => each.key === eventKey('recv', run.messages.find(isIt).id)));
+           drawAll();
+           return all('.stream.changed').map(each => each.id);
+         });
+         rows.join(';') === 'stream-1-0,stream-0-2;' || rows",
+    );
+    page.check(
         "a value waits at the step of its request, and is sent at the next one",
         "const step = run.sentences.findIndex(each => each.request?.value === 12);
-         const states = [step, step + 1].map(each => (showEvent(each), drawAll(), all('#stream-1-0 .cell')[0].className));
+         const states = [step, step + 1].map(each => (showEvent(each), drawAll(), all('#stream-1-0 .cell')[1].className));
          states.join() === 'cell batch,cell sent' || states",
     );
     page.check(
@@ -62,6 +81,25 @@ fn every_step_of_the_tour_fits_a_projector() {
         "isPlaying && document.body.matches('.present')",
     );
     page.check_console();
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn every_pill_on_a_crowded_link_can_be_clicked() {
+    let page = &mut Page::start();
+    let writes = String::from_iter((11..19).map(|it| format!("{} broadcast n1 {it}\n", 10 * it)));
+    for nodes in [2, 3, 5] {
+        open_story(page, "crowded", &format!("nodes {nodes}\n{writes}"), "star");
+        page.check_none(
+            "no pill is covered",
+            "goTo(185); drawAll();
+             nonEmpty(all('.message .pill')).filter(pill => {
+               const {x, y, width, height} = pill.getBoundingClientRect();
+               return document.elementFromPoint(x + width / 2, y + height / 2).parentNode !== pill.parentNode;
+             }).map(pill => pill.parentNode.id)",
+        );
+    }
     page.finish();
 }
 

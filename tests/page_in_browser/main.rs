@@ -29,6 +29,7 @@ mod streams;
 mod talk;
 #[path = "../support/size.rs"]
 mod test_size;
+mod tour;
 
 use contrast::check_contrast;
 use mechanisms::*;

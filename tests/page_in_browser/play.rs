@@ -133,7 +133,7 @@ fn check_protocol(page: &mut Page) {
     open_example(page, "The hub dies", "5500");
     page.check(
         "play: the backup hub is marked",
-        "all('.role').map(each => each.textContent).join() === 'hub,backup hub,,,'",
+        "all('.role').map(each => each.textContent).join() === 'hub,backup hub,leaf,leaf,leaf'",
     );
     open_example(page, "The leader dies", "3000");
     page.check(

@@ -1,4 +1,4 @@
-//! Checks the drawn streams against the `Link`s inside the star.
+//! Checks the drawn streams and rings against the state inside the star.
 
 use std::fs;
 use std::process::Command;
@@ -13,17 +13,19 @@ pub const TOUR: &str = include_str!("../../src/lesson/stories/tour.story");
 /// The last line of a turn.
 const END_OF_TURN: &str = "star.postpone_retransmissions(now.elapsed());";
 
-/// Logs each link as JSON, with the time for which each of its timers has run, in microseconds.
+/// Logs each link as JSON, with the time for which each of its timers has run and the time until the
+/// tick deadline, in microseconds.
 const LOG_LINKS: &str = r#"
 for link in &star.links {
     let wait = |timer: Option<Instant>, limit: Duration| {
         timer.map_or("null".into(), |at| (now + limit - at).as_micros().to_string())
     };
     eprintln!(
-        "[{}, {}, {}, {}, {}, {}, {}, {}, {}, {}]",
+        "[{}, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}]",
         std::time::UNIX_EPOCH.elapsed().unwrap().as_micros(),
         &star.id[1..], &link.neighbour[1..],
         link.acked, link.sent, link.received, message::list(&link.unacked),
+        star.poll_timeout().map_or("null".into(), |at| (at - now).as_micros().to_string()),
         wait(link.flush_at, BATCH_TIME), wait(link.retransmit_at, RETRANSMIT_AFTER), wait(link.ack_at, ACK_DELAY),
     );
 }"#;
@@ -32,11 +34,17 @@ for link in &star.links {
 /// shows the last, unless a kill at that instant has erased it.
 const DIFFERENCES: &str = r"
 const turns = new Map(logs.map(log => [log.slice(0, 3).join(), log]));
-nonEmpty([...turns.values()]).flatMap(([clock, node, peer, acked, sent, received, unacked, ...waits]) => {
+nonEmpty([...turns.values()]).flatMap(([clock, node, peer, acked, sent, received, unacked, timeout, ...waits]) => {
   goTo(timeOf({t: run.lines[0].t + clock - 1000 * Date.UTC(2026, 0)}));
   if (t < 0 || lastKill(node, t) === t) return [];
   $('linkmenu').selectedIndex = node + peer;
   drawStreams();
+  drawNodes();
+
+  // `poll` takes whole milliseconds.
+  const [status, hasRing] = [$(`status-${node}`).textContent, getComputedStyle(all('.ring')[node]).display !== 'none'];
+  const isTrue = timeout === null ? !hasRing && /sleeps/.test(status) : hasRing && status.includes(` ${Math.ceil(timeout / 1000)} ms`);
+  if (!isTrue) return [`n${node} at ${t} ms: shows ${status}, logs ${timeout}`];
 
   const [ours, theirs] = [$(`stream-${node}-${peer}`), $(`stream-${peer}-${node}`)];
   if (!ours) return [$('nostreams').textContent];
@@ -168,6 +176,37 @@ fn a_port_keeps_its_streams_when_a_delivery_crosses_a_send() {
     page.check(
         "both values end up acknowledged",
         "goTo(run.end); drawAll(); all('#stream-1-0 .acked').length === 2 || $('streams').innerText",
+    );
+    page.check(
+        "a process has no ring",
+        "goTo(500); drawAll(); !all('.node.timed').length && !$('labels').textContent",
+    );
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_ring_of_an_edited_star_runs_down_to_its_own_deadline() {
+    let page = &mut Page::start();
+    let star = edit_star("patient", "from_millis(190)", "from_millis(400)");
+    open_story(page, "patient", "nodes 2\n0 broadcast n0 11\n", &star);
+    page.check(
+        "a quarter is left after 300 ms",
+        "goTo(300); drawAll(); parseFloat(getComputedStyle(all('.ring .left')[0]).strokeDasharray) === 25",
+    );
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn values_that_round_alike_stay_apart() {
+    let page = &mut Page::start();
+    let story = "nodes 2\n0 broadcast n1 9007199254740992\n50 broadcast n1 9007199254740993\n";
+    open_story(page, "large-values", story, "star");
+    page.check(
+        "the streams, the table and the wire format have both",
+        "goTo(run.end); drawAll(); inspect(run.messages[1]);
+         ['rows', 'values', 'wire'].every(id => /740992.*740993/.test($(id).textContent)) && all('#values .has').length === 4",
     );
     page.finish();
 }

@@ -253,9 +253,11 @@ impl Page {
 
     /// Presses a key. `key` is its name in the DOM, or `Shift+` and that name.
     pub fn press(&mut self, key: &str) {
-        let (modifiers, key) = match key.strip_prefix("Shift+") {
-            Some(key) => (8, key),
-            None => (0, key),
+        let (modifiers, key) = match key.split_once('+') {
+            Some(("Ctrl", key)) => (2, key),
+            Some(("Cmd", key)) => (4, key),
+            Some(("Shift", key)) => (8, key),
+            _ => (0, key),
         };
         let (number, text) = match key {
             "Enter" => (13, "\r"),
@@ -264,6 +266,7 @@ impl Page {
             "ArrowLeft" => (37, ""),
             "." => (190, "."),
             "PageDown" => (34, ""),
+            "z" => (b'Z', ""),
             one => (one.as_bytes()[0], one),
         };
         let (key, text) = (quote(key), quote(text));

@@ -23,13 +23,14 @@ const STYLE: &str = include_str!("page.css");
 
 /// The scripts share one scope. Each starts with a one-line description.
 const SCRIPT: &str = script!(
-    "basics" "recording" "wording" "clients" "streams" "protocol" "actions" "layout" "graph" "pills"
-    "stream_rows" "table" "timeline" "outcome" "events" "playback" "live" "why" "controls" "start"
+    "basics" "recording" "wording" "clients" "streams" "deadlines" "protocol" "undo" "actions"
+    "layout" "graph" "pills" "stream_rows" "table" "timeline" "outcome" "events" "playback" "live"
+    "why" "controls" "start"
 );
 
 /// The header button that hides everything but the headline, graph, streams and timeline.
 const PRESENT: &str =
-    r#"<button id="present" title="Show only the cluster, for a talk (T)">Present</button>"#;
+    r#"<button id="present" title="Start or stop presenting (T)">Present</button>"#;
 
 /// The maximum size of the recording embedded in a saved page, in bytes.
 const MAX_SAVED: u64 = 4_000_000;

@@ -1,7 +1,5 @@
 // What the user does. Each action becomes a line of the story.
 
-/** @type {string[]} The story's earlier versions, for Undo. The last one is current. */
-let versions = [story.text];
 /** @type {Map<string, number>} How far each message had travelled when it was dropped, from 0 to 1. */
 const dropPoints = new Map();
 /** @type {(message: Message) => string} Identifies a message across reruns of the story. */
@@ -29,20 +27,37 @@ const submit = text => change('story', () => text);
 const openStory = async text => {
   if (!await submit(text)) return;
   editor.scrollTop = 0;
+  discards = [];
   playFromStart();
 };
 
 /**
- * Adds a step at the time on screen, and discards all later ones. Processes take it as they run, unless it `needsReplay`.
- * @type {(step: () => string, needsReplay?: boolean) => Promise<void>}
+ * Adds a step at a time, and discards all later ones. Processes take it as they run, unless it `needsReplay`.
+ * @type {(at: number, step: () => string, needsReplay?: boolean) => Promise<void>}
  */
-const act = async (step, needsReplay = false) => {
-  const [wasFollowing, at] = [!needsReplay && (isFollowing || isUpToDate()), t];
-  const isDone = await change('step', () => `${wasFollowing ? 'now' : Math.round(at * 1000)} ${step()}\n${editor.value}`);
+const actAt = async (at, step, needsReplay = false) => {
+  const [wasFollowing, micros] = [!needsReplay && (isFollowing || isUpToDate()), Math.round(at * 1000)];
+  const discard = {t: stepEnd ?? t, shownEvent, depth: 0, count: 0};
+  const isDone = await change('step', () => {
+    [discard.depth, discard.count] = [versions.length, story.steps.length + 1];
+    return `${wasFollowing ? 'now' : micros} ${step()}\n${editor.value}`;
+  });
   if (!isDone) return;
+
+  discard.count -= story.steps.length;
+  if (discard.count > 0) discards.push(discard);
   editor.scrollTop = editor.scrollHeight;
   if (wasFollowing) follow();
-  else t = Math.max(t, Math.ceil(at - 0.0001) + 0.001);
+  else [t, stepEnd] = [Math.max(t, Math.ceil(micros / 1000) + 0.001), null];
+};
+
+/**
+ * Adds a step after everything at the instant on screen. At that same instant, it would precede the arrivals.
+ * @type {(step: () => string) => Promise<void>}
+ */
+const act = step => {
+  const at = stepEnd ?? t;
+  return actAt(run.sentences.some(each => Math.abs(each.at - at) < 0.0005) ? at + 0.001 : at, step);
 };
 
 /** @type {() => [string, (node: number) => string]} What clicking a node does, in words and as a step. */
@@ -67,13 +82,13 @@ const canDisturb = message =>
 /** Longer than the usual timeouts, so that a retransmission overtakes the message. The buttons name it too. */
 const LATENESS = 2000;
 /** @type {(message: Message) => unknown} */
-const delay = ({id}) => act(() => `delay ${id} by ${LATENESS}`, true);
+const delay = ({id}) => actAt(t, () => `delay ${id} by ${LATENESS}`, true);
 /** @type {(message: Message) => unknown} */
-const duplicate = ({id}) => act(() => `duplicate ${id} after ${LATENESS}`, true);
+const duplicate = ({id}) => actAt(t, () => `duplicate ${id} after ${LATENESS}`, true);
 /** @type {(message: Message) => unknown} */
 const drop = message => {
   dropPoints.set(dropKey(message), Math.min(0.9, (t - message.sent) / run.latency));
-  return act(() => `lose ${message.id}`);
+  return actAt(t, () => `lose ${message.id}`);
 };
 /** @type {(message: Message) => unknown} A click drops a moving message, and inspects a paused one. */
 const pressMessage = message => ((isPlaying || isFollowing) && canDisturb(message) ? drop(message) : inspect(message));

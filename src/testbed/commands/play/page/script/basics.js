@@ -41,8 +41,25 @@
 /** @type {(id: string) => HTMLElement} */
 const $ = id => /** @type {HTMLElement} */ (document.getElementById(id));
 
+/** @type {(digits: string) => any} An integer. It stays a string if a number would round it, which happens beyond 2^53. */
+const toInteger = digits => (Number.isSafeInteger(Number(digits)) ? Number(digits) : digits);
+/** @type {(value: unknown) => boolean} Whether `toInteger` could have returned this. */
+const isInteger = value => Number.isInteger(value) || (typeof value === 'string' && /^-?\d{16,}$/.test(value) && toInteger(value) === value);
+
+/** @type {(text: string) => any} Like `JSON.parse`, but reads integers with `toInteger`. */
+const parseJson = text => {
+  let isInString = false;
+  return JSON.parse(text.replace(/\\.|"|[-+.eE\d]{16,}/g, token => {
+    if (token === '"') isInString = !isInString;
+    return !isInString && isInteger(token) ? `"${token}"` : token;
+  }));
+};
+/** @type {(value: unknown, indent?: number) => string} The inverse of `parseJson`. */
+const toJson = (value, indent) =>
+  JSON.stringify(value, null, indent)?.replace(/"(-?\d{16,})"(?!:)/g, (quoted, digits) => (isInteger(digits) ? digits : quoted));
+
 /** @type {PageData} */
-const DATA = JSON.parse($('data').textContent ?? '');
+const DATA = parseJson($('data').textContent ?? '');
 const editor = /** @type {HTMLTextAreaElement} */ ($('story'));
 const slider = /** @type {HTMLInputElement} */ ($('time'));
 const speedMenu = /** @type {HTMLSelectElement} */ ($('speed'));
@@ -114,7 +131,7 @@ const setText = (element, text) => {
 
 /** @type {(path: string, options?: RequestInit) => Promise<any>} */
 const ask = (path, options) =>
-  fetch(path, options).then(response => response.json()).catch(() => ({error: 'The server has stopped.'}));
+  fetch(path, options).then(response => response.text()).then(parseJson).catch(() => ({error: 'The server has stopped.'}));
 /** @type {(path: string, body: string) => Promise<any>} */
 const post = (path, body) => ask(path, {method: 'POST', body});
 

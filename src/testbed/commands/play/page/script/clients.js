@@ -28,9 +28,9 @@ const describeTxn = (txn, isReply) => txn.map(([kind, key, value]) => {
  * @type {(body: any, node: number) => [any, string] | undefined}
  */
 const describeRequest = ({type, message, msg, delta, txn}, node) => {
-  if (type === 'broadcast' && Number.isInteger(message)) return [message, `a client sends n${node} the value ${message}`];
-  if (type === 'send' && Number.isInteger(msg)) return [msg, `a client sends n${node} the message ${msg}`];
-  if (type === 'add' && Number.isInteger(delta)) return [delta < 0 ? String(delta) : `+${delta}`, `a client adds ${delta} at n${node}`];
+  if (type === 'broadcast' && isInteger(message)) return [message, `a client sends n${node} the value ${message}`];
+  if (type === 'send' && isInteger(msg)) return [msg, `a client sends n${node} the message ${msg}`];
+  if (type === 'add' && isInteger(delta)) return [delta < 0 ? String(delta) : `+${delta}`, `a client adds ${delta} at n${node}`];
   if (type === 'txn' && isListOfLists(txn)) return [describeTxn(txn), `a client sends n${node} the transaction ${describeTxn(txn)}`];
   if (type === 'read') return ['?', `a client reads from n${node}`];
   return type === 'poll' ? ['?', `a client reads the log from n${node}`] : undefined;
@@ -46,7 +46,7 @@ const describeReply = ({kind, value}, body) => {
   if (kind === 'broadcast' || kind === 'add') return '';
   if (kind === 'send') return Number.isInteger(body.offset) ? ` that ${value} has offset ${body.offset}` : undefined;
   if (kind === 'txn' && isListOfLists(body.txn)) return `: ${describeTxn(body.txn, true)}`;
-  if (isCounter()) return Number.isInteger(body.value) ? `: ${body.value}` : undefined;
+  if (isCounter()) return isInteger(body.value) ? `: ${body.value}` : undefined;
   if (kind === 'read' && Array.isArray(body.messages)) return `: ${asText(body.messages.map(asText).join(' ')) || 'no values'}`;
   const logs = kind === 'poll' && body.msgs instanceof Object ? Object.values(body.msgs).map(log => log ?? []) : undefined;
   if (logs?.every(isListOfLists)) return `: ${logs.flat().map(each => asText(each[1])).join(' ') || 'no messages'}`;
@@ -65,7 +65,7 @@ const addRequest = (at, id, client, node, body) => {
   if (!words) return true;
 
   run.lastInput[node] = {t: at, key: eventKey('send', id)};
-  const request = {id, t: at, node, value, kind: body.type, delta: body.type === 'add' ? body.delta : 0, txn: body.type === 'txn' ? body.txn : [], confirmed: Infinity};
+  const request = {id, t: at, node, value, kind: body.type, delta: body.type === 'add' ? Number(body.delta) : 0, txn: body.type === 'txn' ? body.txn : [], confirmed: Infinity};
   run.requests.push(request);
   inferValues(at, node, body);
   run.waiting.set(`${client} ${asText(body.msg_id)}`, request);
@@ -80,7 +80,7 @@ const addRequest = (at, id, client, node, body) => {
 const inferValues = (at, node, body) => {
   if (!run.isInferred || node === SERVICE) return;
   const content = JSON.stringify({...body, msg_id: undefined, in_reply_to: undefined, offset: undefined, ack: undefined});
-  const numbers = new Set(content.match(/(?<!\w)-?\d+/g)?.map(Number));
+  const numbers = new Set(content.match(/(?<!\w)-?\d+/g)?.map(toInteger));
   const known = valuesAt(node, at).values;
   const added = run.requests.filter(each => isValueRequest(each) && numbers.has(each.value) && !known.includes(each.value));
   if (added.length) run.values[node].push({...run.lastInput[node], values: [...new Set([...known, ...added.map(each => each.value)])]});
@@ -103,7 +103,7 @@ const confirmRequest = (at, node, request, body) => {
  * @type {(at: number, client: number, node: number, body: any) => boolean}
  */
 const addReply = (at, client, node, body) => {
-  if (isCounter() && Number.isInteger(body.value)) run.values[node].push({t: at, values: [body.value]});
+  if (isCounter() && isInteger(body.value)) run.values[node].push({t: at, values: [Number(body.value)]});
   const key = `${client} ${asText(body.in_reply_to)}`;
   const request = run.waiting.get(key);
   if (!request) return false;

@@ -8,8 +8,11 @@ const download = (text, name, type) => {
   link.click();
 };
 
-/** @type {(isOn?: boolean) => unknown} */
-const setPresenting = isOn => document.body.classList.toggle('present', isOn);
+/** @type {(isOn?: boolean) => void} */
+const setPresenting = isOn => {
+  const isPresenting = document.body.classList.toggle('present', isOn);
+  setText($('present'), isPresenting ? 'Exit' : 'Present');
+};
 /** @type {(step: number) => void} */
 const changeSpeed = step => {
   speedMenu.selectedIndex = Math.max(0, Math.min(speedMenu.length - 1, speedMenu.selectedIndex + step));
@@ -33,6 +36,8 @@ const KEYS = {
 /** @type {(event: KeyboardEvent) => (() => unknown) | undefined} */
 const findKeyAction = event => {
   const [{key}, target] = [event, /** @type {Element} */ (event.target)];
+  const isUndo = (event.ctrlKey || event.metaKey) && !event.shiftKey && !event.altKey && key.toLowerCase() === 'z';
+  if (isUndo && !isSaved && target !== editor) return undo;
   if (target.matches('textarea, select, input') || event.ctrlKey || event.metaKey || event.altKey) return undefined;
   if (key === 'Enter' || key === ' ') {
     const [message, button] = [messageAt(event), target.closest('[role=button]')];
@@ -45,24 +50,30 @@ const findKeyAction = event => {
   return KEYS[key.length > 1 ? key : key.toLowerCase()];
 };
 
+/** After a click, a control gives up the focus, or it would take the keys: Space would press it again. */
+const setUpFocus = () => {
+  let isPointing = true;
+  for (const type of ['pointerdown', 'keydown']) document.addEventListener(type, () => (isPointing = type === 'pointerdown'));
+  document.onchange = ({target}) => {
+    if (isPointing) /** @type {HTMLElement} */ (target).blur();
+  };
+  document.onclick = ({detail}) => {
+    const button = /** @type {HTMLElement | null} */ (document.querySelector(':is(button, [role=button]):focus'));
+    if (detail) button?.blur();
+  };
+};
+
 const setUpPlayback = () => {
   $('play').onclick = togglePlaying;
   $('step').onclick = stepForward;
   $('back').onclick = stepBack;
   $('now').onclick = follow;
-  // A control that kept the focus would take the keys, so that Space would press it again.
-  for (const menu of [linkTool, linkMenu, speedMenu]) menu.onchange = () => menu.blur();
-  document.onclick = ({detail}) => {
-    const button = /** @type {HTMLElement | null} */ (document.querySelector(':is(button, [role=button]):focus'));
-    if (detail) button?.blur();
-  };
   $('first').onclick = rewind;
   $('present').onclick = () => setPresenting();
   $('close').onclick = closeDetails;
   $('lanes').onclick = seekInTimeline;
   new ResizeObserver(() => $('log').scrollTo(0, $('log').scrollHeight)).observe($('log'));
   slider.oninput = () => goTo(Number(slider.value));
-  slider.onchange = () => slider.blur();
   $('values').onclick = ({target}) => {
     const item = /** @type {HTMLElement} */ (target).dataset.why;
     if (item) showWhy(item);
@@ -84,12 +95,11 @@ const setUpPlayback = () => {
 };
 
 const setUpEditing = () => {
-  editor.onchange = () => DATA.isLive || submit(editor.value);
-  $('undo').onclick = () => {
-    // An edit that the server rejected is undone first.
-    if (versions.length > 1 && editor.value === versions.at(-1)) versions.pop();
-    submit(versions.at(-1) ?? story.text);
+  editor.onchange = () => {
+    discards = [];
+    if (!DATA.isLive) submit(editor.value);
   };
+  $('undo').onclick = undo;
   $('new').onclick = () => openStory(DATA.initial ?? '');
   $('again').onclick = () => openStory(editor.value);
   $('fast').onclick = () => openStory(editor.value.replace(/^(\s*latency\s+)\d+/im, (_, setting) => `${setting}100`));
@@ -101,9 +111,6 @@ const setUpEditing = () => {
   const menu = /** @type {HTMLSelectElement} */ ($('examples'));
   menu.append(...(DATA.examples ?? []).map(([title, text]) => new Option(title, text)));
   menu.hidden = menu.length === 1;
-  menu.onchange = () => {
-    openStory(menu.value);
-    menu.selectedIndex = 0;
-    menu.blur();
-  };
+  menu.onchange = () => menu.selectedIndex && openStory(menu.value);
+  menu.onblur = () => (menu.selectedIndex = 0);
 };

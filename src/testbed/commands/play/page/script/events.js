@@ -10,6 +10,9 @@ const currentEvent = () => shownEvent ?? run.sentences.findLastIndex(each => eac
 /** @type {(at: number, key: string) => boolean} Of the events at the time on screen, those of later steps are yet to happen. */
 const hasHappened = (at, key) => at < t || (at === t && !run.sentences.slice(currentEvent() + 1).some(each => each.at === t && each.key === key));
 
+/** @type {(sentence?: Sentence) => boolean} */
+const isSay = sentence => Boolean(sentence?.isCaption) && story.captions.some(([, text]) => text === sentence?.words);
+
 /** @type {() => Sentence | undefined} The story's last `say` so far. */
 const currentCaption = () => run.sentences.slice(0, currentEvent() + 1).findLast(each => each.isCaption);
 
@@ -65,9 +68,8 @@ const drawHeadline = () => {
   setText($('say'), words);
 
   // A caption stays on screen during its part, above each step.
-  const caption = currentCaption()?.words;
-  const isAuthors = story.captions.some(([, text]) => text === caption);
-  setText($('caption'), caption && isAuthors && caption !== words ? caption : '');
+  const caption = run.sentences.slice(0, currentEvent() + 1).findLast(isSay)?.words ?? '';
+  setText($('caption'), caption === words ? '' : caption);
   document.body.classList.toggle('captioned', story.captions.length > 0);
   setText($('about'), $('caption').textContent ? '' : story.about);
   $('inspect').style.visibility = message ? 'visible' : 'hidden';

@@ -37,6 +37,7 @@ const drawLinks = () => {
 };
 
 const drawNodes = () => {
+  $('legend').classList.toggle('has-rings', run.sleeps[0]?.[0]?.until !== undefined);
   for (const [node, {role, status}] of findNodeStates().entries()) {
     const [group, {t: since, values}, contents] = [$(`node-${node}`), valuesAtStep(node), contentsOf(node)];
     group.classList.toggle('down', isDownAt(node, t));
@@ -48,6 +49,10 @@ const drawNodes = () => {
     box.setAttribute('x', String(-width / 2));
     box.setAttribute('width', String(width));
     setText(label, role);
+
+    const deadline = findDeadline(node);
+    drawRing(group, deadline?.share);
+    if (deadline) status.push(deadline.words);
     // Elsewhere, the node's "heal" button shows this.
     if (isSaved && hasCutLink(node, t) && isCutOff(node, t)) status.push('cut off');
     $(`status-${node}`).querySelectorAll('text').forEach((text, row) => setText(text, status[row] ?? ''));

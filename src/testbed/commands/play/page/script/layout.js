@@ -69,8 +69,8 @@ const addLink = (a, b) => {
 
 /** The height of the row of buttons between a node and its status. */
 const TOOL_ROW = isSaved ? 0 : 32;
-/** The room above and below the ring for buttons and status. Only hubcast has a second line of it. */
-const ringMargin = () => ((isHubcast ? 104 : 87) + TOOL_ROW) * nodeScale();
+/** The room above and below the ring for buttons and status. Only hubcast and recordings have a second line of it. */
+const ringMargin = () => ((isHubcast || isSaved ? 104 : 91) + TOOL_ROW) * nodeScale();
 const ringTop = () => Math.min(...places.map(([, y]) => y)) - ringMargin();
 /** The extra height for a central hub's buttons. In a small cluster, they fit between the leaves' buttons. */
 const hubRow = () => (isSaved || run.nodes <= 5 ? 0 : 40);
@@ -84,11 +84,13 @@ const isLow = node => place(node)[1] > 1;
 const addNode = node => {
   const transform = transformOf(node);
   const group = draw('g', {class: 'node', id: `node-${node}`, transform},
-    draw('circle', {class: 'body', r: 48}), draw('text', {class: 'name', y: -16}, `n${node}`),
+    draw('circle', {class: 'body', r: 48}), newRing(), draw('text', {class: 'name', y: -16}, `n${node}`),
     ...[3, 20, 36].map(y => draw('text', {class: 'has', y})),
     draw('g', {class: 'role'}, draw('rect', {y: -58, height: 20, rx: 10}), draw('text', {y: -43})));
   $('nodes').append(group);
-  const rows = isLow(node) ? [72 + TOOL_ROW, 89 + TOOL_ROW] : [-70 - TOOL_ROW, -87 - TOOL_ROW];
+  // Messages pass close above a central hub.
+  const top = node === 0 && isHubCentred() ? -102 : -70 - TOOL_ROW;
+  const rows = isLow(node) ? [76 + TOOL_ROW, 93 + TOOL_ROW] : [top, top - 17];
   $('labels').append(draw('g', {class: 'status', id: `status-${node}`, transform}, ...rows.map(y => draw('text', {x: shiftOf(node), y}))));
   if (!isSaved) addButtons(node, group);
 };
@@ -103,7 +105,7 @@ const addButtons = (node, group) => {
   if (run.workload !== 'broadcast') tools.push(['read', `read from n${node}`, () => readFrom(node)]);
   // Links leave a central hub in every direction, so its buttons get a row above the ring.
   const isCentral = node === 0 && isHubCentred();
-  const toolsY = isCentral ? ringTop() / nodeScale() - hubRow() + 20 : isLow(node) ? 70 : -78;
+  const toolsY = isCentral ? ringTop() / nodeScale() - hubRow() + 20 : isLow(node) ? 74 : -78;
   if (isCentral) $('labels').append(draw('g', {class: 'node', transform}, draw('text', {class: 'name', x: -29 * tools.length - 20, y: toolsY + 6}, 'n0')));
   for (const [index, [name, title, action]] of tools.entries()) {
     const offset = `translate(${shiftOf(node) + (index - (tools.length - 1) / 2) * 57} ${toolsY})`;

@@ -1,7 +1,7 @@
 // Draws the messages in flight, each as a pill on its link.
 
 /**
- * @typedef {{text: string, note: string}} PillLabel The text in a pill, and under it.
+ * @typedef {{text: string, note: string, heading?: number}} PillLabel The text in a pill and under it, and the angle of its arrow in degrees.
  * @typedef {{x: number, y: number, halfWidth: number, halfHeight: number}} Box
  * @typedef {PillLabel & Box & {key: string, kind: string, opacity: number, message?: Message}} Pill
  */
@@ -9,25 +9,28 @@
 /** @type {Map<string, SVGElement>} A message keeps its element while it moves, so that it can be hovered and focused. */
 const pills = new Map();
 const pillScale = () => Math.max(0.6, nodeScale());
-/** @type {(text: string) => number} */
-const pillWidth = text => 14 + 8.2 * text.length;
+const ARROW_WIDTH = 14;
+/** @type {(text: string, heading?: number) => number} */
+const pillWidth = (text, heading) => 14 + 8.2 * text.length + (heading === undefined ? 0 : ARROW_WIDTH);
 const NOTE_HEIGHT = 18;
 
 /** @type {(label: PillLabel) => {halfWidth: number, halfHeight: number}} The room for a pill and its note, with a margin. */
-const measurePill = ({text, note}) => ({
-  halfWidth: (pillScale() * (4 + Math.max(pillWidth(text), 7 * note.length))) / 2,
+const measurePill = ({text, note, heading}) => ({
+  halfWidth: (pillScale() * (4 + Math.max(pillWidth(text, heading), 7 * note.length))) / 2,
   halfHeight: (pillScale() * (26 + (note ? NOTE_HEIGHT : 0))) / 2,
 });
 
 /** @type {(pill: Pill) => void} */
-const drawPill = ({key, kind, text, note, x, y, opacity, message}) => {
+const drawPill = ({key, kind, text, note, heading, x, y, opacity, message}) => {
+  const look = [kind, text, note, heading].join();
   let pill = pills.get(key);
-  if (!pill || pill.dataset.look !== kind + text + note) {
-    const width = pillWidth(text);
+  if (!pill || pill.dataset.look !== look) {
+    const width = pillWidth(text, heading);
     pill?.remove();
-    pill = draw('g', {class: kind, id: `message-${key}`, 'data-id': key, 'data-look': kind + text + note},
+    pill = draw('g', {class: kind, id: `message-${key}`, 'data-id': key, 'data-look': look},
       draw('rect', {class: 'hit', x: -width / 2 - 9, y: -21, width: width + 18, height: 42}),
-      draw('rect', {class: 'pill', x: -width / 2, y: -11, width, height: 22, rx: 11}), draw('text', {y: 5}, text));
+      draw('rect', {class: 'pill', x: -width / 2, y: -11, width, height: 22, rx: 11}), draw('text', {x: message ? ARROW_WIDTH / 2 : 0, y: 5}, text));
+    if (message) pill.append(draw('path', {class: 'arrow', d: 'M8 0L0 -5.5V-1.5H-7V1.5H0V5.5Z', transform: `translate(${11 - width / 2} 0) rotate(${heading})`}));
     if (note) pill.append(draw('text', {class: 'numbers', y: 26}, note));
     if (message) makeButton(pill, describeSending(message) + describeMishap(message), null);
     pills.set(key, pill);
@@ -45,10 +48,12 @@ const MAX_NODES_WITH_NOTES = 7;
 
 /** @type {(message: Message, isLost: boolean) => PillLabel} */
 const labelPill = (message, isLost) => {
-  const {label, numbers} = message;
+  const {from, to, label, numbers} = message;
+  const [[x1, y1], [x2, y2]] = [place(from), place(to)];
+  const heading = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
   const content = label === 'ack' ? clip(numbers || label, 24) : label;
   const hasNote = label !== 'ack' && run.nodes <= MAX_NODES_WITH_NOTES;
-  return {text: [isLost && '\u2715', tagOf(message), content].filter(Boolean).join(' '), note: hasNote ? clip(numbers, 24) : ''};
+  return {text: [isLost && '\u2715', tagOf(message), content].filter(Boolean).join(' '), note: hasNote ? clip(numbers, 24) : '', heading};
 };
 
 /** @type {(a: Box, b: Box) => boolean} */
@@ -60,8 +65,13 @@ const coversNode = ({x, y, halfWidth, halfHeight}, node) => {
   return Math.hypot(...gaps.map(gap => Math.max(0, gap))) < 58 * nodeScale();
 };
 
+/** @type {(box: Box) => boolean} */
+const isInPicture = ({x, y, halfWidth}) => Math.abs(x) + halfWidth < ringSize()[0] + 92 && Math.abs(y) < ringSize()[1] + 40;
+
 /** The places along a link that a pill tries, from 0 to 1. */
 const SHARES = Array.from({length: 51}, (_, step) => step / 50);
+/** The distances from its link that it tries, to the right and to the left. */
+const ASIDES = [6, ...[30, 54, 80, 110, 140, 170].flatMap(aside => [aside, -aside])];
 
 /**
  * Where a message is after this much of its way, from 0 to 1. It makes room for the `others` by
@@ -84,8 +94,8 @@ const findRoom = ({from, to}, label, progress, others) => {
   const [first, last] = [way[0] ?? 0.5, way.at(-1) ?? 0.5];
   const wanted = first + (last - first) * progress;
   const nearest = [wanted, ...way].sort((a, b) => Math.abs(a - wanted) - Math.abs(b - wanted));
-  for (const aside of [6, 30, 54]) {
-    const room = nearest.map(share => boxAt(share, aside)).find(box => isBetweenNodes(box) && !others.some(other => overlaps(box, other)));
+  for (const aside of ASIDES) {
+    const room = nearest.map(share => boxAt(share, aside)).find(box => !others.some(other => overlaps(box, other)) && isBetweenNodes(box) && isInPicture(box));
     if (room) return room;
   }
   return boxAt(wanted);
@@ -120,6 +130,8 @@ const placeMessage = (message, others) => {
   const label = labelPill(message, isLost);
   // A central hub's links are too short for a waiting message's note beside another message.
   if (lateBy && progress === 0.5 && isHubCentred()) label.note = '';
+  const isCrowded = others.filter(other => other.message && linkId(other.message.from, other.message.to) === linkId(message.from, message.to)).length > 1;
+  if (isCrowded && !isSubject) label.note = '';
   const box = findRoom(message, label, Math.min(progress, stop), others);
   const kind = `message ${isLost ? 'lost' : colourOf(message)}${fall ? ' falling' : ''}`;
   return {...label, ...box, key: String(id), kind, y: box.y + 30 * fall, opacity: 1 - fall, message};
@@ -132,7 +144,7 @@ const placeRequest = ({id, t: at, node, value}) => {
 
   const label = {text: clip(String(value), 24), note: 'client'};
   const [[x, y], size] = [place(node), measurePill(label)];
-  return [{...label, ...size, key: `client-${id}`, kind: 'client', x: x + (x < -1 ? -1 : 1) * 70 * nodeScale(), y, opacity: 1 - age * 0.5}];
+  return [{...label, ...size, key: `client-${id}`, kind: 'client', x: x + (x < -1 ? -1 : 1) * 76 * nodeScale(), y, opacity: 1 - age * 0.5}];
 };
 
 const drawMessages = () => {

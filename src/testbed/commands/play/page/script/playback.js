@@ -4,8 +4,16 @@ let lastFrame = performance.now();
 /** @type {number | null} Where the animation of a single step ends. */
 let stepEnd = null;
 
+/** Whether playback waits for its reader at each `say`. Running processes cannot wait. */
+const hasHolds = () => !DATA.isLive && story.captions.length > 0;
+/** The index in `run.sentences` of the next `say` to hold at; -1 if there is none. */
+const findNextHold = () => {
+  const now = currentEvent();
+  return hasHolds() ? run.sentences.findIndex((each, index) => index > now && isSay(each)) : -1;
+};
+
 /** Whether nothing more will happen unless the user acts. */
-const isFinished = () => t >= run.end && story.steps.length > 0 && !isFollowing && (!DATA.isLive || hasEnded);
+const isFinished = () => t >= run.end && story.steps.length > 0 && !isFollowing && (!DATA.isLive || hasEnded) && findNextHold() < 0;
 
 /** Disables the playback controls that would do nothing. */
 const disableIdleControls = () => {
@@ -30,7 +38,7 @@ const disableIdleControls = () => {
 /** @type {unknown[]} What the page was last drawn from. */
 let drawnState = [];
 const drawAll = () => {
-  const state = [t, run, run.end, run.logs.length, story, shownEvent, isPlaying, isFollowing, hasEnded, isQuiet(), isPollOverdue(), run.responsive.size, run.service, run.topology, stderrToggle.checked, linkMenu.selectedIndex, $('lanes').clientWidth];
+  const state = [t, run, run.end, run.logs.length, story, discards.length, shownEvent, isPlaying, isFollowing, hasEnded, isQuiet(), isPollOverdue(), run.responsive.size, run.service, run.topology, stderrToggle.checked, linkMenu.selectedIndex, $('lanes').clientWidth];
   if (state.every((each, index) => each === drawnState[index])) return;
   drawnState = state;
   layOut();
@@ -43,9 +51,10 @@ const drawAll = () => {
   drawTimeline();
   drawHeadline();
   drawNotes();
+  drawDiscard();
   disableIdleControls();
   setText($('clock'), `${seconds(t)}, ${plural(sentMessages().filter(each => each.sent <= t).length, 'message')}`);
-  setText($('play'), isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : 'Play');
+  setText($('play'), isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : hasHolds() ? 'Continue' : 'Play');
   $('speedlabel').hidden = isFollowing;
   $('now').hidden = !DATA.isLive || isFollowing || hasEnded;
   slider.max = String(Math.max(run.end, 1));
@@ -64,7 +73,11 @@ const advance = elapsed => {
   // A silence takes at most a second.
   if (!isInFlight) speed = Math.max(speed, (next - previous) / 1000);
   if (stepEnd !== null) speed = Math.max(speed, (stepEnd - t) / 150, 0.002);
+
+  const hold = isPlaying ? findNextHold() : -1;
+  if (isPlaying) shownEvent = null;
   t = Math.min(t + elapsed * speed, stepEnd ?? run.end, Math.max(run.end, t));
+  if (hold >= 0 && t >= run.sentences[hold].at) showEvent(hold);
   if (stepEnd !== null && t >= stepEnd) stepEnd = null;
   // Slow playback also catches up with the nodes between two of their events.
   if (DATA.isLive && isPlaying && !hasEnded && t >= run.end && (speedMenu.value === '1' || isQuiet())) follow();
@@ -81,9 +94,10 @@ const animate = now => {
   requestAnimationFrame(animate);
 };
 
-/** Plays the story from its beginning. Processes are shown live only if their messages are slow enough to watch. */
+/** Plays the story from its beginning, or waits there if it has captions. Processes are shown live only if their messages are slow enough to watch. */
 const playFromStart = () => {
   [t, isPlaying, stepEnd] = [0, true, null];
+  if (hasHolds()) rewind();
   if (!DATA.isLive) return;
   isFollowing = story.latency >= 400 || !story.steps.length;
   speedMenu.value = isFollowing ? '1' : '0.1';
@@ -119,8 +133,9 @@ const stepToCaption = isForward => {
 };
 
 const togglePlaying = () => {
-  [shownEvent, stepEnd] = [null, null];
-  if (isFinished()) [t, isPlaying] = [0, true];
+  if (stepEnd !== null) [t, stepEnd] = [stepEnd, null];
+  if (isFinished() && hasHolds()) rewind();
+  else if (isFinished()) [t, isPlaying] = [0, true];
   else if (!isPlaying && !isFollowing && isUpToDate()) follow();
   else [isPlaying, isFollowing] = [!isPlaying && !isFollowing, false];
 };

@@ -43,7 +43,7 @@ const findNodeStates = () => {
   // An edited star may have other links.
   const isKnown = isHubcast || (isStar() && run.messages.every(({from, to, body}) => isSpokeDelta(from, to, body)));
   /** @type {NodeState[]} */
-  const states = allNodes().map(node => ({role: node === 0 && isKnown ? 'hub' : '', status: [], batch: hasStreams() ? findUnsent(node) : []}));
+  const states = allNodes().map(node => ({role: !isKnown ? '' : node ? 'leaf' : 'hub', status: [], batch: hasStreams() ? findUnsent(node) : []}));
   for (const node of allNodes().filter(node => isDownAt(node, t))) {
     const queued = run.messages.filter(each => each.to === node && isQueuedAt(each, t)).length;
     if (queued) states[node].status.push(`${plural(queued, 'message')} queued`);
@@ -74,6 +74,6 @@ const findNodeStates = () => {
     if (batch.length) states[node].status.push(`next batch: ${abbreviate(batch)}`);
     if (unacked.length) states[node].status.push(`awaits ack: ${abbreviate(unacked)}`);
   }
-  if (run.workload === 'kafka' && !isDownAt(leader.node, t)) states[leader.node].role = [states[leader.node].role, 'leader'].filter(Boolean).join(', ');
+  if (run.workload === 'kafka' && !isDownAt(leader.node, t)) states[leader.node].role += ', leader';
   return states;
 };

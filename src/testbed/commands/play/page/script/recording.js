@@ -20,7 +20,7 @@
  * @typedef {object} Sentence
  * @property {number} at
  * @property {string} words
- * @property {boolean} [isCaption] Whether it is a `say` of the story.
+ * @property {boolean} [isCaption] Whether it is a `say` of the story, or a remark of the transcript.
  * @property {Message} [message]
  * @property {ClientRequest} [request]
  * @property {string} [key] The `eventKey` of the event that it describes.
@@ -93,6 +93,8 @@ class Run {
   lines = [];
   /** @type {Streams | undefined} Only the star and its ports have them. */
   streams;
+  /** @type {Sleep[][]} */
+  sleeps = [];
 }
 
 /** @type {(event: any) => number} */
@@ -230,11 +232,12 @@ const addSend = (at, {id, message: {src, dest, body}}) => {
 /** @type {(at: number, event: any) => void} */
 const addSnapshot = (at, {node, values}) => {
   run.responsive.add(node);
+  if (isCounter()) values = values.map(Number);
   // The final polls may return a log in several parts.
   if (run.isInferred && run.isOver) run.finalReads.set(node, (values = [...(run.finalReads.get(node) ?? []), ...values]));
-  // A poll sees a change up to 200 ms after the message that caused it.
+  // A poll sees a change up to 200 ms after the message that caused it. A transcript's times are exact.
   const input = run.lastInput[node];
-  run.values[node].push(input && at - input.t < 250 ? {...input, values} : {t: at, values});
+  run.values[node].push(input && at - input.t <= (run.hasTranscript ? 0 : 250) ? {...input, values} : {t: at, values});
 };
 
 /** @type {(topology: Record<string, string[]>) => Set<string>} */
@@ -311,6 +314,7 @@ const loadRun = ({lines, sentences}) => {
   resetRun(sentences.length > 0);
   if (!lines.some(line => line.event === 'begin')) run.zero = 0;
   addLines(lines);
+  run.sleeps = findSleeps(lines);
   /** @type {Map<string, Sentence>} Decisions to send, by time and link. The message replaces its decision. */
   const decisions = new Map();
   const [sent, untold] = [sentMessages(), [...run.requests]];

@@ -9,11 +9,11 @@ const followLink = () => {
 const resumeSession = () => {
   try {
     const saved = JSON.parse(sessionStorage.getItem('hubcast-play') ?? 'null');
-    window.onpagehide = () => sessionStorage.setItem('hubcast-play', JSON.stringify({versions, t, isPlaying}));
+    window.onpagehide = () => sessionStorage.setItem('hubcast-play', JSON.stringify({versions, discards, t, isPlaying, shownEvent}));
     if (saved?.versions.at(-1) !== story.text) return;
-    versions = saved.versions;
+    ({versions, discards = []} = saved);
     if (DATA.isLive) follow();
-    else ({t, isPlaying} = saved);
+    else ({t, isPlaying, shownEvent = null} = saved);
   } catch {
     // Without storage, the story plays from its beginning.
   }
@@ -26,6 +26,7 @@ const start = async () => {
   $('caller').textContent = DATA.commands.caller;
   document.body.dataset.mode = isSaved ? 'saved' : DATA.isLive ? 'live' : 'memory';
   resetRun();
+  setUpFocus();
   setUpPlayback();
   if (DATA.run) {
     editor.readOnly = true;
@@ -42,9 +43,10 @@ const start = async () => {
     followLink();
   } else {
     setUpEditing();
+    if (!DATA.isLive) await submit(story.text);
     playFromStart();
     resumeSession();
-    await (DATA.isLive ? poll() : submit(story.text));
+    if (DATA.isLive) await poll();
   }
   animate(performance.now());
 };

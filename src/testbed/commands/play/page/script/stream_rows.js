@@ -27,11 +27,19 @@ const drawCell = ({values, acked, sent, length}, start, end) => {
   return html('div', {class: `cell ${state}`}, html('small', {}, offsets), box, html('small', {}, state));
 };
 
-/** @type {(words: string, since?: number) => HTMLElement} An empty line if nothing waits. */
-const drawWait = (words, since) => html('div', {class: 'wait'}, since === undefined ? '' : `${words} for ${Math.round(t - since)} ms`);
+/** @type {(node: number, counts: string, waits: Record<string, number | undefined>) => HTMLElement} One end's counts, and since when it waits for what. */
+const drawEnd = (node, counts, waits) => html('div', {class: 'end'},
+  html('b', {}, `n${node}: `), isDownAt(node, t) ? 'down' : counts,
+  ...Object.entries(waits).flatMap(([words, since]) => (since === undefined ? [] : [html('div', {class: 'wait'}, `${words} for ${Math.round(t - since)} ms`)])));
 
-/** @type {(node: number, counts: string) => HTMLElement} */
-const drawCounts = (node, counts) => html('div', {}, html('b', {}, `n${node}: `), isDownAt(node, t) ? 'down' : counts);
+/** @type {(from: number, to: number) => boolean} Whether the step on screen has changed what a row shows. */
+const hasChanged = (from, to) => {
+  const [before, after] = [run.sentences[currentEvent()]?.key, undefined].map(key => {
+    const [{length, acked, sent, unackedSince}, {received, owedSince}] = [findLink(from, to, key), findLink(to, from, key)];
+    return [length, acked, sent, unackedSince, received, owedSince].join();
+  });
+  return before !== after;
+};
 
 /** @type {(from: number, to: number) => HTMLElement} */
 const drawStream = (from, to) => {
@@ -42,12 +50,10 @@ const drawStream = (from, to) => {
   if (!isDownAt(to, t)) cells.splice(edges.indexOf(receiver.received), 0, mark);
 
   const facts = html('div', {class: 'facts'},
-    drawCounts(from, `acked ${sender.acked}, sent ${sender.sent}, unacked ${sender.length - sender.acked}`),
-    drawWait('unsent', sender.unsentSince),
-    drawWait('no ack', sender.unackedSince),
-    drawCounts(to, `received ${receiver.received}`),
-    drawWait('ack owed', receiver.owedSince));
-  return html('div', {class: 'stream', id: `stream-${from}-${to}`}, html('b', {}, `n${from} \u2192 n${to}`), html('div', {class: 'cells'}, ...cells), facts);
+    drawEnd(from, `acked ${sender.acked}, sent ${sender.sent}, unacked ${sender.length - sender.acked}`, {'no ack': sender.unackedSince, unsent: sender.unsentSince}),
+    drawEnd(to, `received ${receiver.received}`, {'ack owed': receiver.owedSince}));
+  const state = hasChanged(from, to) ? ' changed' : edges.length === 1 ? ' empty' : '';
+  return html('div', {class: `stream${state}`, id: `stream-${from}-${to}`}, html('b', {}, `n${from} \u2192 n${to}`), html('div', {class: 'cells'}, ...cells), facts);
 };
 
 /** @type {() => number[]} The leaves whose links are shown: all, the user's pick, or the last one that a step was about. */

@@ -212,10 +212,10 @@ const deriveStreams = lines => {
 /** @type {() => boolean} Whether the streams are known at the time on screen. */
 const hasStreams = () => isStar() && t < (run.streams?.contradiction?.at ?? Infinity);
 
-/** @type {(node: number, peer: number) => Link} A node's side of a link at the step on screen. */
-const findLink = (node, peer) => {
+/** @type {(node: number, peer: number, before?: string) => Link} A node's side of a link at the step on screen, or `before` the event with that key. */
+const findLink = (node, peer, before) => {
   const changes = run.streams?.changes[node][peer] ?? [];
-  const next = changes.findIndex(({cause}) => !hasHappened(cause.at, cause.key));
+  const next = changes.findIndex(({cause}) => cause.key === before || !hasHappened(cause.at, cause.key));
   return changes.at(next < 0 ? -1 : next - 1)?.link ?? newLink();
 };
 

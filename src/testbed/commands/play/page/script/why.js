@@ -67,7 +67,7 @@ const explainTxn = ({node, t: at, txn, confirmed}) => `A client sent it to n${no
  * @type {(item: string) => Promise<string>}
  */
 const explain = async item => {
-  const number = Number(item.replace(/^(n|T|0\/)/, ''));
+  const number = toInteger(item.replace(/^(n|T|0\/)/, ''));
   const soFar = isTxn() ? explainTxn(run.requests[number]) : isCounter() ? explainSum(number) : explainValue(number);
   const missing = isTxn() ? [] : isCounter() ? [number] : findMissing(number);
   /** @type {(node: number) => boolean} */
@@ -91,7 +91,7 @@ const showDetails = (title, text, message) => {
   detailsShown++;
   setText($('subject'), title);
   setText($('answer'), text);
-  setText($('wire'), message ? JSON.stringify({src: nameOf(message.from), dest: nameOf(message.to), body: message.body}, null, 1).replace(/\n */g, ' ') : '');
+  setText($('wire'), message ? toJson({src: nameOf(message.from), dest: nameOf(message.to), body: message.body}, 1).replace(/\n */g, ' ') : '');
   $('mishaps').hidden = !message || !canDisturb(message) || message.sent > t || message.end <= t;
   for (const [id, action] of Object.entries({drop, delay, duplicate})) $(id).onclick = () => message && action(message);
   $('details').hidden = false;

@@ -6,7 +6,7 @@ const clip = (text, length) => (text.length > length ? `${text.slice(0, length -
  * Any field of a node's message can hold any JSON, so it must pass through here to be shown.
  * @type {(value: unknown) => string}
  */
-const asText = value => clip(typeof value === 'string' ? value : JSON.stringify(value) ?? 'nothing', 200);
+const asText = value => clip(typeof value === 'string' ? value : toJson(value) ?? 'nothing', 200);
 /** @type {(value: unknown) => value is any[][]} */
 const isListOfLists = value => Array.isArray(value) && value.every(Array.isArray);
 
@@ -26,9 +26,9 @@ const abbreviate = items => (items.length > 4 ? `${items.slice(0, 3).join(' ')} 
  * @type {(body: any) => (string | number)[]}
  */
 const payloadOf = body => {
-  if (body.type === 'cas') return [`${JSON.stringify(body.from)} \u2192 ${JSON.stringify(body.to)}`];
+  if (body.type === 'cas') return [`${toJson(body.from)} \u2192 ${toJson(body.to)}`];
   if (run.workload === 'kafka') {
-    const found = [...JSON.stringify(body).matchAll(/"msg":(-?\d+)/g)].map(match => Number(match[1]));
+    const found = [...toJson(body).matchAll(/"msg":(-?\d+)/g)].map(match => toInteger(match[1]));
     if (found.length || isHubcast) return [...new Set(found)];
   }
   const known = ['values', 'message', 'messages', 'msg', 'value', 'delta', 'items'].map(name => body[name]).find(each => each !== undefined);

@@ -1,0 +1,40 @@
+// The story's earlier versions, and the way back to them.
+
+/**
+ * @typedef {object} Discard An action that discarded later events.
+ * @property {number} count How many.
+ * @property {number} depth How many versions there were before it.
+ * @property {number} t The time and the step that were on screen.
+ * @property {number | null} shownEvent
+ */
+
+/** @type {string[]} The last version is the current one. */
+let versions = [story.text];
+/** @type {Discard[]} Those since the story was opened or edited by hand. */
+let discards = [];
+
+/** @type {(depth: number) => Promise<void>} Keeps only this many versions. If that restores events, it returns to where they were left. */
+const revert = async depth => {
+  const restored = discards.find(each => each.depth >= depth);
+  discards = discards.filter(each => each.depth < depth);
+  versions = versions.slice(0, depth);
+  if (!await submit(versions[depth - 1]) || !restored || DATA.isLive) return;
+
+  goTo(restored.t);
+  ({shownEvent} = restored);
+};
+
+/** Takes back the last change, once it is done. An edit that the server rejected counts as one. */
+const undo = async () => {
+  for (let pending; pending !== changes;) await (pending = changes);
+  const depth = versions.length - Number(editor.value === versions.at(-1));
+  if (depth > 0) await revert(depth);
+};
+
+/** Offers to undo the last action that discarded events, and any actions since. */
+const drawDiscard = () => {
+  const last = discards.at(-1);
+  $('discard').hidden = !last;
+  setText($('discarded'), last ? `Your action discarded ${plural(last.count, 'later event')}.` : '');
+  $('restore').onclick = () => last && revert(last.depth);
+};
