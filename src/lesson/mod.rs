@@ -30,6 +30,8 @@ pages! {
     "underneath.md" => underneath
     "the-poll-loop.md" => the_poll_loop
     "offsets.md" => offsets
+    "reading-the-star.md" => reading_the_star
+    "take-the-star-apart.md" => take_the_star_apart
     "the-full-node.md" => the_full_node
     "06-late-lost-or-dead.md" => late_lost_or_dead
     "07-the-hub-dies.md" => the_hub_dies
@@ -40,7 +42,6 @@ pages! {
     "12-break-it-yourself.md" => break_it_yourself
     "13-somebody-elses-memory.md" => somebody_elses_memory
     "timetable.md" => the_timetable
-    "take-the-star-apart.md" => take_the_star_apart
     "../docs/README.md" => reference
     "../docs/star.md" => star
     "../docs/installing.md" => installing
