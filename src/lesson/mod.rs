@@ -51,9 +51,11 @@ pages! {
     "../docs/results-json.md" => results_json
     "../docs/workloads.md" => workloads
     "../docs/stories.md" => stories
+    "../docs/playground.md" => playground
     "../docs/maelstrom.md" => maelstrom
     "../docs/options.md" => options
     "../docs/journals.md" => journals
+    "../docs/replicated-log.md" => replicated_log
     "../docs/protocol.md" => protocol
     "../docs/measurements.md" => measurements
     "../docs/mechanisms.md" => mechanisms
