@@ -38,6 +38,7 @@ pub struct CpuUsage {
 pub struct NodeUsage {
     pub used: Duration,
     /// How long it waited in total for a CPU while the nodes were busy, which is no stall.
+    /// Waits within the [margin](super::stalls::MARGIN) are not counted.
     pub waited: Duration,
 }
 

@@ -15,6 +15,9 @@
 //! - The nodes below this one, as they search for bridges on its behalf.
 //! - Any that time out while this node is receiving an announced segment. If its links share their
 //!   bandwidth, their messages are merely queued after that segment.
+//!
+//! The price is that large items wait for the announced time if the link is really down. One that
+//! is sent within about 1.5 s before an earlier deferral ends can wait as long.
 
 use std::time::Duration;
 
