@@ -6,12 +6,13 @@ use crate::page::{DIR, Page, WIDE};
 use crate::play::{close_session, open_session};
 
 /// Uses each control on offer at the start, in the middle and at the end of the recording. Lists
-/// those that neither change the page nor download a file, or that only show an error.
+/// those that neither change the page nor download a file, or that only show an error. The log takes
+/// the focus only to be scrolled.
 const IDLE_CONTROLS: &str = "(async () => {
   let downloads = 0;
   HTMLAnchorElement.prototype.click = () => downloads++;
   const state = () => [document.documentElement.outerHTML, downloads, t, isPlaying, speedMenu.value].join();
-  const offered = () => all('button, select, input, textarea, [role=button], [tabindex]')
+  const offered = () => all('button, select, input, textarea, [role=button], [tabindex]:not(#log)')
     .filter(each => each.checkVisibility({visibilityProperty: true}) && !each.disabled && !each.readOnly);
   const use = control => {
     if (control.matches('select')) control.selectedIndex = (control.selectedIndex + 1) % control.length;

@@ -3,9 +3,9 @@ nodes 3
 expect all
 
 0 say The problem: a client gives a value to any one node, and every node must get it, even if the network drops messages.
-0 say n0 is the hub. The other nodes are leaves, and talk only to the hub. Each message takes 100 ms.
-0 say Why a hub? It saves messages: 25 nodes need 24 links instead of 300, and a value still takes at most two hops.
-0 say Each node is a poll loop. It sleeps until input arrives, handles that, sends whatever is due, and sleeps again.
+0 say The nodes form a star. n0 is the hub, and the others are leaves, which talk only to it.
+0 say Why a hub? Fewer links carry fewer messages: 25 nodes need 24 links instead of 300, and at most two hops.
+0 say Each node is a poll loop. It sleeps in the system call poll until input arrives, handles that, sends whatever is due, and sleeps again.
 
 90 say First, one value without a fault. A leaf sends a new value to the hub at once, in a message called a delta.
 100 broadcast n1 10
@@ -13,7 +13,7 @@ expect all
 150 say n1 keeps 10 as "sent" until the hub returns an acknowledgement, an ack. It sets a timer in case none comes.
 160 say The ring runs down to n1's earliest timer, its tick deadline. Then poll wakes the node, even without input.
 190 say The hub holds a new value for 190 ms, so that any others can share its message. That is a batch.
-360 say No more input comes, so the hub's ring runs out. That tick wakes it, and it sends n2 the batch.
+360 say The hub's ring is about to run out. That tick will wake it, and it will send n2 the batch.
 600 say Every node has 10, but the senders cannot know that yet: the hub and n2 each owe an ack.
 800 say An ack waits up to 1000 ms, because it costs no message if it can ride on a delta going back.
 1170 say The hub has no values for n1, so its ack goes alone. "ack 1" is a count: "I have 1 value of your stream."
@@ -28,10 +28,10 @@ expect all
 4090 say A dropped delta: 13 will not reach the hub. Nobody tells n1, which only notices that no ack comes.
 4100 lose n1 n0
 4100 broadcast n1 13
-4800 say n1 waits 1400 ms, because even without a fault an ack can take 1200: 100 there, 1000 waiting, and 100 back.
-5470 say Now the ack is overdue, so n1 retransmits: it sends its unacked values again, at the same offset.
+4800 say n1 waits 1400 ms, because even without a fault an ack can take 1200: 1000 of waiting, plus 100 each way.
+5470 say When its ring runs out, n1 retransmits: it sends its unacked values again, at the same offset.
 
-7590 say A dropped ack: this time the hub gets 14, but the network will drop its ack to n2.
+7590 say A dropped ack: n2's delta with 14 will reach the hub, but the network will drop the hub's ack.
 7600 lose n0 n2
 7600 broadcast n2 14
 8995 say To n2, a dropped ack looks just like a dropped delta. So it retransmits 14, which the hub already has.
@@ -41,14 +41,14 @@ expect all
 10600 duplicate n1 n0 after 600
 10600 broadcast n1 15
 11260 say The copy is harmless, because each node keeps a set of values. 15 is already there, so nothing is passed on.
-11280 say The offset only keeps the ack right: one value at offset 3 makes 4 received, however often it arrives.
+11280 say The offset only keeps the ack right: offset 3 plus one value gives "ack 4", however often this delta arrives.
 
-12590 say An overtaken delta: the network will delay the one with 16, and n2 gets 17 in the meantime.
+12590 say An overtaken delta: the network will delay n2's delta with 16. Meanwhile, a client gives n2 17.
 12600 delay n2 n0 by 600
 12600 broadcast n2 16
 12790 say Every delta carries all unacked values. So the next one has 16 too, and leaves no gap in the stream.
 12800 broadcast n2 17
-13280 say The late delta would make only 2 received. The hub keeps its higher count of 3, so its ack never goes back.
+13280 say The late delta accounts for only 2 values. The hub keeps its higher count of 3, so its ack never decreases.
 
 15090 say A partition: n2 will be cut off, so that nothing reaches it. Then a client gives the hub 18.
 15100 cut n2

@@ -76,9 +76,9 @@ const ASIDES = [6, ...[30, 54, 80, 110, 140, 170].flatMap(aside => [aside, -asid
 /**
  * Where a message is after this much of its way, from 0 to 1. It makes room for the `others` by
  * moving along its link, and leaves the link only if that is full.
- * @type {(message: Message, label: PillLabel, progress: number, others: Box[]) => Box}
+ * @type {(message: Message, label: PillLabel, progress: number, others: Pill[]) => Box}
  */
-const findRoom = ({from, to}, label, progress, others) => {
+const findRoom = ({from, to, lateBy}, label, progress, others) => {
   const [[x1, y1], [bendX, bendY], [x2, y2]] = [place(from), bendOf(from, to), place(to)];
   const [length, size] = [Math.hypot(x2 - x1, y2 - y1) || 1, measurePill(label)];
   /** @type {(share: number, aside?: number) => Box} Messages keep to the right. */
@@ -94,10 +94,16 @@ const findRoom = ({from, to}, label, progress, others) => {
   const [first, last] = [way[0] ?? 0.5, way.at(-1) ?? 0.5];
   const wanted = first + (last - first) * progress;
   const nearest = [wanted, ...way].sort((a, b) => Math.abs(a - wanted) - Math.abs(b - wanted));
-  for (const aside of ASIDES) {
-    const room = nearest.map(share => boxAt(share, aside)).find(box => !others.some(other => overlaps(box, other)) && isBetweenNodes(box) && isInPicture(box));
-    if (room) return room;
-  }
+
+  // Making room should not look like overtaking.
+  const earlier = others.filter(({message}) => !lateBy && message?.from === from && message.to === to && !isDropped(message));
+  /** @type {(box: Box) => boolean} */
+  const isInOrder = ({x, y}) => earlier.every(other => (x - other.x) * (x2 - x1) + (y - other.y) * (y2 - y1) < 1);
+  for (const shares of [nearest.filter(share => isInOrder(boxAt(share))), nearest])
+    for (const aside of ASIDES) {
+      const room = shares.map(share => boxAt(share, aside)).find(box => !others.some(other => overlaps(box, other)) && isBetweenNodes(box) && isInPicture(box));
+      if (room) return room;
+    }
   return boxAt(wanted);
 };
 
