@@ -55,6 +55,25 @@ fn a_star_that_crashes_fails_the_command() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_latest_run_is_the_stars_if_only_the_star_fails() {
+    let dir = empty_dir("both-latest");
+    write_script(&dir.join("star"), "exit 3");
+    run_command(0, testbed_beside(&dir, "help"));
+    let hubcast = |args| {
+        let program = interruptible(dir.join("hubcast").to_str().unwrap());
+        as_typed(program, "hubcast", &dir, args)
+    };
+
+    run_command(1, hubcast("partition"));
+    read("both-latest/store/latest/results.json").assert_contains(r#""verdict":"FAIL""#);
+
+    // The star crashed before its first value, so the error names its run.
+    let stderr = run_command(2, hubcast("trace 6")).stderr;
+    stderr.assert_contains("-star");
+}
+
+#[test]
 fn a_missing_star_is_reported_before_anything_runs() {
     let dir = empty_dir("both-missing");
     let stderr = run_command(2, testbed_beside(&dir, "efficient")).stderr;

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use super::child::{Assignment, Child, Summary, merge_screens, notes_width};
-use super::{check_for_signal, job, note_whose_node, open_run_dir, print};
+use super::{check_for_signal, job, note_whose_node, open_run_dir, print, print_error};
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
 use crate::report::summary::{Layout, settings};
@@ -66,13 +66,25 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
         return Err(job::repeat_optimised(hubcast, dir, layout));
     }
 
+    // Scripts read the verdict from `store/latest`.
+    let is_star_worse = !star.exits_successfully
+        && (hubcast.exits_successfully() || star.outcome > hubcast.outcome());
+    let latest = if is_star_worse {
+        if let Some(warning) = dir.move_links_to_star() {
+            print_error(&warning);
+        }
+        &star_dir.path
+    } else {
+        &dir.path
+    };
+
     let is_success = hubcast.exits_successfully() && star.exits_successfully;
     // The comparison runs the star again, and would end with its failure instead of the report.
     if star.exits_successfully {
         job::print_comparison(&hubcast, &dir.path)?;
     }
     let text = report(&hubcast, star, [&star_dir.path, &dir.path], layout);
-    print(&job::shorten_paths(&text, &dir.path));
+    print(&job::shorten_paths(&text, latest));
     Ok(is_success)
 }
 

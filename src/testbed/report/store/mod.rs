@@ -7,7 +7,8 @@
 //! their place. The run then continues without the link, or moves the directory aside, with a
 //! warning.
 //!
-//! If the star runs beside hubcast, its directory has the same name followed by `-star`.
+//! If the star runs beside hubcast, its directory has the same name followed by `-star`. The links
+//! move there if only the star fails.
 //!
 //! In both places, a run's directory holds its [entry] for the [list of runs](index).
 //! `store/runs.js` records which runs are hubcast's, for eviction:
@@ -129,6 +130,28 @@ impl RunDir {
             warnings: Vec::new(),
             _lock: None,
         }
+    }
+
+    /// Points the store's links at the [star's run](RunDir::for_star), unless a newer run has taken
+    /// them. Returns a warning if a link could not be set.
+    pub fn move_links_to_star(&self) -> Option<String> {
+        self.list.as_ref()?;
+        let store = self.store();
+
+        let mut warning = None;
+        for link in [
+            store.join("current"),
+            store.join("latest"),
+            self.path.with_file_name("latest"),
+        ] {
+            if let Ok(run) = fs::read_link(&link)
+                && self.path.ends_with(&run)
+            {
+                let of_star = cleanup::star_directory(&run);
+                warning = set_link(&link, &of_star.to_string_lossy()).or(warning);
+            }
+        }
+        warning
     }
 
     /// Adds an "all runs" link to a report in the run's directory, or in its subdirectory `part`.

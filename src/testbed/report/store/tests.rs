@@ -125,6 +125,24 @@ fn stories_evict_only_stories_and_repair_dangling_links() {
 }
 
 #[test]
+fn the_star_gets_the_links_that_no_newer_run_has_taken() {
+    in_scratch_dir(|store| {
+        let [older, newer] = ["broadcast", "echo"].map(|name| start(store, name));
+        let stars = [&newer, &older].map(|run| {
+            let star = cleanup::star_directory(&run.path);
+            fs::create_dir(&star).unwrap();
+            assert_eq!(run.move_links_to_star(), None);
+            star
+        });
+
+        for link in ["latest", "current", "echo/latest"] {
+            assert_links_to(&store.join(link), &stars[0]);
+        }
+        assert_links_to(&store.join("broadcast/latest"), &stars[1]);
+    });
+}
+
+#[test]
 fn a_foreign_runs_js_is_left_alone_and_eviction_still_works() {
     for content in [&b"export default [];\r\n"[..], b"", b"\xff\xfe"] {
         in_scratch_dir(|store| {
