@@ -8,6 +8,9 @@
 //!   key.
 //! - One client sent them consecutively.
 //!
+//! A message with two offsets fails the run anyway. It counts at the offset that each reply gave it,
+//! so that a duplicate is not reported as a wrong order too.
+//!
 //! There are two anomalies:
 //!
 //! - Nonmonotonic: the second message does not come after the first.
@@ -38,7 +41,7 @@ pub struct LastMessages {
 /// A message, and the poll that returned it.
 #[derive(Debug)]
 pub struct Polled {
-    message: i64,
+    seen: Seen,
     poll: OperationId,
 }
 
@@ -56,8 +59,16 @@ pub struct Order {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct MessagePair {
     kind: Pair,
-    first: i64,
-    second: i64,
+    first: Seen,
+    second: Seen,
+}
+
+/// A message as a client saw it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Seen {
+    message: i64,
+    /// Its offset in a poll; `None` for a send.
+    offset: Option<i64>,
 }
 
 /// A reply that did not start at the requested offset. That is fine if it only skipped a gap.
@@ -162,7 +173,9 @@ impl Order {
     pub fn add_send(&mut self, last: &LastMessages, send: OperationId, key: i64, message: i64) {
         if let Some(&previous) = last.sent.get(&key) {
             let sighting = || Sighting::new("one client", send);
-            self.add_pair(Pair::Sends, previous, message, sighting);
+            let offset = None;
+            let sent = |message| Seen { message, offset };
+            self.add_pair(Pair::Sends, sent(previous), sent(message), sighting);
         }
     }
 
@@ -178,9 +191,13 @@ impl Order {
         entries: &[(i64, i64)],
     ) {
         let (poll, node) = (operation.operation_id(), &operation.node);
-        let newest = entries.last().map(|&(_, message)| Polled { message, poll });
+        let polled = |&(offset, message)| Seen {
+            message,
+            offset: Some(offset),
+        };
+        let newest = entries.last().map(polled).map(|seen| Polled { seen, poll });
         let previous = last.polled.insert(key, newest).flatten();
-        let Some(&(first_offset, first_message)) = entries.first() else {
+        let Some(first @ &(first_offset, _)) = entries.first() else {
             return;
         };
 
@@ -193,12 +210,7 @@ impl Order {
                 from,
                 ..Sighting::new(node, poll)
             };
-            self.add_pair(
-                Pair::BetweenPolls,
-                previous.message,
-                first_message,
-                sighting,
-            );
+            self.add_pair(Pair::BetweenPolls, previous.seen, polled(first), sighting);
         } else if let Some(requested) = from
             && requested != first_offset
         {
@@ -211,8 +223,8 @@ impl Order {
         }
 
         // Within the reply, each message must follow the one before it.
-        for (&(_, first), &(_, second)) in entries.iter().zip(&entries[1..]) {
-            self.add_pair(Pair::WithinPoll, first, second, || {
+        for (first, second) in entries.iter().zip(&entries[1..]) {
+            self.add_pair(Pair::WithinPoll, polled(first), polled(second), || {
                 Sighting::new(node, poll)
             });
         }
@@ -222,8 +234,8 @@ impl Order {
     fn add_pair(
         &mut self,
         kind: Pair,
-        first: i64,
-        second: i64,
+        first: Seen,
+        second: Seen,
         sighting: impl FnOnce() -> Sighting,
     ) {
         let pair = MessagePair {
@@ -244,13 +256,16 @@ impl Order {
     /// cites the sends and polls that contradict each other.
     fn check_pairs(&self, key: i64, log: &KeyLog, committed: &Committed, problems: &mut Problems) {
         let places = find_places(log);
+        let place_of = |Seen { message, offset }| {
+            let offset = offset.or_else(|| log.offset_of_send(message))?;
+            places.get(&offset).filter(|it| it.entry.message == message)
+        };
         // Skips are collected here first, so that a poll is reported only once for each skip.
         let mut skips: BTreeMap<(Skip, OperationId), Pair> = BTreeMap::new();
 
         for (pair, sighting) in &self.pairs {
             // A message may have no place in the log, for example because its send failed.
-            let (Some(first), Some(second)) = (places.get(&pair.first), places.get(&pair.second))
-            else {
+            let (Some(first), Some(second)) = (place_of(pair.first), place_of(pair.second)) else {
                 continue;
             };
 
@@ -259,10 +274,10 @@ impl Order {
                 let text = sighting.describe_wrong_order(key, pair.kind, first.entry, second.entry);
                 // The send or poll of the first message, unless one poll returned both messages.
                 let earlier = match pair.kind {
-                    Pair::Sends => Some(log.send_of(pair.first)),
+                    Pair::Sends => Some(log.send_of(pair.first.message)),
                     Pair::WithinPoll | Pair::BetweenPolls => sighting.previous,
                 };
-                let name = message_name(key, pair.second);
+                let name = message_name(key, pair.second.message);
                 let kind = AnomalyKind::WrongOrder(pair.kind);
                 let found = Contradiction::new(name, kind, earlier, sighting.operation, text);
                 problems.add_contradiction(found);
@@ -302,14 +317,14 @@ impl Order {
     }
 }
 
-/// Maps each message to its place in the log. Offsets may have gaps, so only positions show whether
+/// Maps each offset to its place in the log. Offsets may have gaps, so only positions show whether
 /// two messages are adjacent. If several messages share an offset, only the first has a place.
 fn find_places(log: &KeyLog) -> BTreeMap<i64, Place> {
     let mut places = BTreeMap::new();
     for (position, (&offset, messages)) in log.entries().iter().enumerate() {
         let message = messages[0];
         let entry = Entry { offset, message };
-        places.insert(message, Place { position, entry });
+        places.insert(offset, Place { position, entry });
     }
     places
 }

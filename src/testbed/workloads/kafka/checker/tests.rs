@@ -200,8 +200,21 @@ fn one_message_at_two_offsets_is_a_duplicate() {
     poll(&mut log, 100, "n1", 0, &[(0, 10), (1, 11), (2, 10)]);
     poll(&mut log, 110, "n2", 0, &[(0, 10), (1, 11), (2, 10)]);
     let twice = "message 10 of key 1 has two offsets, 0 and 2";
-    let problems = problems(&log);
-    assert_eq!(problems.iter().filter(|text| **text == twice).count(), 1);
+    log.verdict().assert_problems(&[twice]);
+}
+
+#[test]
+fn a_duplicate_neither_invents_nor_hides_a_wrong_order() {
+    let twice = "message 10 of key 1 has two offsets, 0 and 2";
+    let mut log = acknowledged(2);
+    for entry in [(0, 10), (1, 11), (2, 10)] {
+        poll(&mut log, 100 + 10 * entry.0 as u64, "n1", entry.0, &[entry]);
+    }
+    log.verdict().assert_problems(&[twice]);
+
+    poll(&mut log, 200, "n2", 1, &[(1, 11), (0, 10)]);
+    let reversed = "a poll at n2 returned offset 1 of key 1 before offset 0";
+    log.verdict().assert_problems(&[twice, reversed]);
 }
 
 #[test]

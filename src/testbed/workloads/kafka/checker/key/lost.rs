@@ -25,16 +25,14 @@ impl KeyLog {
             }
 
             // Without an acknowledgement, the message need not be in the log.
-            if !history.is_acknowledged {
+            let Some(offset) = history.acknowledged else {
                 let is_outcome_unknown = history.rejected.is_none();
                 if is_outcome_unknown {
                     verdict.never_read += 1;
                 }
                 continue;
-            }
+            };
 
-            // No poll returned the message, so its only offset is the one from its `send_ok`.
-            let offset = history.placements[0].offset;
             if let Some(Unpolled { poll, reason }) = self.explain_unpolled(message, offset) {
                 let text = format!(
                     "message {message} of key {key} was acknowledged but never polled: {reason}"

@@ -51,7 +51,8 @@ struct Message {
     send: OperationId,
     /// When the message became known: its `send_ok` arrived, or a poll returned it.
     known: Option<Mark>,
-    is_acknowledged: bool,
+    /// The offset in its `send_ok`.
+    acknowledged: Option<i64>,
     is_polled: bool,
     /// Where replies have placed it in the log. A correct node assigns only one offset.
     placements: Vec<Placement>,
@@ -109,6 +110,13 @@ impl KeyLog {
             .map_or(OperationId::default(), |history| history.send)
     }
 
+    /// The offset that a message's send got. Without a `send_ok`, the highest that a poll gave it.
+    pub fn offset_of_send(&self, message: i64) -> Option<i64> {
+        let history = self.messages.get(&message)?;
+        let offsets = history.placements.iter().map(|it| it.offset);
+        history.acknowledged.or(offsets.max())
+    }
+
     /// Records an acknowledged send. Returns `false` if no client sent the message.
     pub fn handle_send_ok(
         &mut self,
@@ -121,7 +129,7 @@ impl KeyLog {
             return false;
         };
         history.known.get_or_insert(replied);
-        history.is_acknowledged = true;
+        history.acknowledged = Some(entry.offset);
         let send = history.send;
         self.insert(send, key, entry, problems);
         true
