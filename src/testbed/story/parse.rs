@@ -408,6 +408,11 @@ mod tests {
                 "the message number must be an integer from 1 to 10000, not '0'",
             ),
             ("0 delay n1 n2 600", "'delay' needs 'by' and a time in ms"),
+            ("0 delay n1 n2 600ms", "delay n1 n0 by 600"),
+            ("0 delay n1 n2 for 600", "delay n1 n0 by 600"),
+            ("0 delay n1 n2 by 0.6s", "delay n1 n0 by 600"),
+            ("0 delay n1 n2 0 by 600", "the message number"),
+            ("0 duplicate n1 n2 20000", "duplicate n1 n0 after 600"),
             ("0 duplicate n1 n2 by 600", "'duplicate' needs 'after'"),
             (
                 "0 delay n1 n2 either by 60001",

@@ -82,15 +82,17 @@ impl<'a> Words<'a> {
         let src = self.node()?;
         let dest = self.other_node(src)?;
 
-        let pick = match self.rest.next_if(|word| !["by", "after"].contains(word)) {
-            None => Pick::Nth(1),
-            Some("either") => Pick::Either,
-            Some(word) => Pick::Nth(parse_number("the message number", word, 1, 10_000)?),
-        };
+        // Without the keyword, this word is more likely the time, so that error comes first.
+        let pick = self.rest.next_if(|word| !["by", "after"].contains(word));
         let fault = match event {
             "delay" => MessageFault::Delay(self.delay(event, "by")?),
             "duplicate" => MessageFault::Duplicate(self.delay(event, "after")?),
             _ => MessageFault::Lose,
+        };
+        let pick = match pick {
+            None => Pick::Nth(1),
+            Some("either") => Pick::Either,
+            Some(word) => Pick::Nth(parse_number("the message number", word, 1, 10_000)?),
         };
         Ok(Action::Intercept(Interception {
             src,
@@ -102,13 +104,14 @@ impl<'a> Words<'a> {
 
     /// Reads the `keyword` and the time that end an `event`, such as `by 600`.
     fn delay(&mut self, event: &str, keyword: &str) -> Result<Duration, String> {
-        if self.word() != keyword {
-            return Err(format!(
-                "'{event}' needs '{keyword}' and a time in ms, such as: {event} n1 n0 {keyword} 600"
-            ));
-        }
-        let millis = self.number("the delay in ms", 1, MAX_DELAY_MS)?;
-        Ok(Duration::from_millis(millis))
+        let millis = if self.word() == keyword {
+            self.number("the delay in ms", 1, MAX_DELAY_MS)
+        } else {
+            Err(format!("'{event}' needs '{keyword}' and a time in ms"))
+        };
+        millis
+            .map(Duration::from_millis)
+            .map_err(|error| format!("{error}; for example: {event} n1 n0 {keyword} 600"))
     }
 
     /// Reads the rest of `cut n0`, `cut n0 n1` or `cut n0 n1 both`.
