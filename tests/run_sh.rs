@@ -144,6 +144,16 @@ fn run_sh_ignores_cdpath() {
 }
 
 #[test]
+fn run_sh_works_with_a_grep_that_always_colours() {
+    let command = command("colours", &root().join("run.sh"), &["trace"]);
+    let grep = processes::dir("colours-tools").join("grep");
+    let real = quote(grep.read_link().unwrap());
+    std::fs::remove_file(&grep).unwrap();
+    write_script(&grep, &format!("exec {real} --color=always \"$@\""));
+    assert_eq!(run_command(0, command).stdout, calls_for_trace());
+}
+
+#[test]
 fn run_sh_without_cargo_points_to_rustup() {
     let mut command = Command::new(root().join("run.sh"));
     command.arg("efficient").env("PATH", make_tools_dir("bare"));
@@ -165,6 +175,18 @@ fn listing_commands_and_usage_errors_need_no_build() {
     };
     error(&["efficien"]).assert_contains("unknown command 'efficien'; did you mean efficient?");
     error(&["help", "tortue"]).assert_contains("did you mean torture?");
+    for (typed, meant) in [
+        ("pratition", "partition"),
+        ("Partition", "partition"),
+        ("part", "partition"),
+        ("fficient", "efficient"),
+        ("tset", "test"),
+        ("test-lung", "test-long"),
+        ("paly", "play"),
+    ] {
+        error(&[typed]).assert_contains(&format!("did you mean {meant}?"));
+    }
+    error(&["transaction"]).assert_lacks("did you mean");
     error(&["x"]).assert_contains("unknown command 'x'; ");
     error(&["usage:"]).assert_contains("unknown command 'usage:'");
     error(&["*"]).assert_contains("unknown command '*'");

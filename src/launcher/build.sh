@@ -74,8 +74,9 @@ find_testbed() (
     unset CARGO_BUILD_TARGET
     options="--quiet --target-dir target --profile $1"
     built=$(cargo build $options --bin testbed --message-format json) || exit
-    printf '%s\n' "$built" | sed -n 's|.*"executable":".*/\(target/[^"]*\)".*|\1|p' | grep . ||
-        fail 101 'cargo named no testbed after building it; is cargo a wrapper?'
+    testbed=$(printf '%s\n' "$built" | sed -n 's|.*"executable":".*/\(target/[^"]*\)".*|\1|p')
+    [ -n "$testbed" ] || fail 101 'cargo named no testbed after building it; is cargo a wrapper?'
+    printf '%s\n' "$testbed"
 )
 
 build_testbed() {
