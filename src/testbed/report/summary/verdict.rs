@@ -81,12 +81,8 @@ impl ExplainedRun {
         warnings.retain(|warning| !hidden.contains(warning));
         let mut text: String = warnings.iter().map(|it| layout.warning(it)).collect();
 
-        // A verbose timeline ends with these counts too.
-        let has_timeline = self.fails() && self.causes.iter().any(|it| it.timeline.is_some());
-        if !(layout.is_verbose && has_timeline) {
-            let rejections = self.describe_rejected_cas(layout.is_verbose);
-            text.extend(rejections.iter().map(|it| layout.sentence(it)));
-        }
+        let rejections = self.describe_rejected_cas(layout.is_verbose);
+        text.extend(rejections.iter().map(|it| layout.sentence(it)));
 
         let (_, problems) = self.reasons();
         let style = self.outcome().style();

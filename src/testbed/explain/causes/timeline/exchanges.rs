@@ -2,17 +2,16 @@
 
 use std::cell::OnceCell;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::body::clip;
 use super::ledger::Ledger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded};
-use crate::support::words::{join, list, plural};
+use crate::support::words::{join, list};
 use crate::world::services::NAMES;
 
 /// The maximum number of message types to name in a sentence.
@@ -174,39 +173,32 @@ impl<'a> Exchanges<'a> {
         self.ledger.get_or_init(|| Ledger::new(self))
     }
 
-    /// Sentences with whole-run totals: messages sent by nodes, and calls rejected by services.
+    /// Sentences with whole-run totals: messages sent by nodes, and errors sent by services.
     pub fn totals(&self) -> &[String] {
         self.totals.get_or_init(|| self.describe_totals())
     }
 
     /// Writes one sentence that counts what the nodes sent to each other and to the key-value
-    /// services, and one for each type of call that a service rejected, up to [`MAX_KINDS`]:
+    /// services, and one for the replies of each service that sent an error:
     ///
     /// ```text
     /// In the whole run, the nodes sent 30 cas messages to seq-kv.
-    /// seq-kv rejected 30 of 30 cas calls (error 22).
+    /// seq-kv replied with 20 error and 10 cas_ok messages.
     /// ```
     fn describe_totals(&self) -> Vec<String> {
-        // Count the nodes' messages by receiver and type, and the errors by service and type.
+        // Count the nodes' messages by receiver and type, and the replies by service and type.
         let mut sent: BTreeMap<Receiver, BTreeMap<&str, usize>> = BTreeMap::new();
-        let mut rejected: BTreeMap<(usize, &str), Rejections> = BTreeMap::new();
-        for (index, message) in self.run.messages.iter().enumerate() {
-            let receiver = match (message.src, message.dest) {
-                (Party::Node(_), Party::Node(_)) => Receiver::AnyNode,
-                (Party::Node(_), Party::Service(service)) => Receiver::Service(service),
+        let mut replies: BTreeMap<usize, BTreeMap<&str, usize>> = BTreeMap::new();
+        for message in &self.run.messages {
+            let kinds = match (message.src, message.dest) {
+                (Party::Node(_), Party::Node(_)) => sent.entry(Receiver::AnyNode).or_default(),
+                (Party::Node(_), Party::Service(to)) => {
+                    sent.entry(Receiver::Service(to)).or_default()
+                }
+                (Party::Service(from), _) => replies.entry(from).or_default(),
                 _ => continue,
             };
-            let kinds = sent.entry(receiver).or_default();
             *kinds.entry(message.kind()).or_default() += 1;
-
-            if let Receiver::Service(service) = receiver
-                && let Some(error) = self.error(index)
-            {
-                let code = error.body.load().get("code").and_then(Json::as_int);
-                let rejections = rejected.entry((service, message.kind())).or_default();
-                rejections.count += 1;
-                rejections.codes.extend(code);
-            }
         }
 
         if sent.is_empty() {
@@ -221,13 +213,10 @@ impl<'a> Exchanges<'a> {
         let traffic = join(traffic, "; ");
         let mut totals = vec![format!("In the whole run, the nodes sent {traffic}.")];
 
-        for ((service, kind), Rejections { count, codes }) in rejected.into_iter().take(MAX_KINDS) {
-            let calls = sent[&Receiver::Service(service)][kind];
-            let calls = plural(calls, &format!("{} call", clip(kind)));
-            let (service, codes) = (NAMES[service], list(codes));
-            totals.push(format!(
-                "{service} rejected {count} of {calls} (error {codes})."
-            ));
+        replies.retain(|_, kinds| kinds.contains_key("error"));
+        for (service, kinds) in replies {
+            let (service, kinds) = (NAMES[service], list_kinds(&kinds));
+            totals.push(format!("{service} replied with {kinds}."));
         }
         totals
     }
@@ -249,13 +238,6 @@ impl Receiver {
             Receiver::Service(service) => NAMES[service],
         }
     }
-}
-
-/// The errors with which a service replied to one type of call.
-#[derive(Default)]
-struct Rejections {
-    count: usize,
-    codes: BTreeSet<i64>,
 }
 
 /// The number of messages of each type.

@@ -34,7 +34,7 @@ fn shows_at_most_twelve_messages_and_counts_the_rest() {
     let hidden = 30 - text.matches("n0 -> seq-kv  cas").count();
     text.assert_contains(&format!("(not shown: {hidden} cas messages from n0)"));
     text.assert_contains(&format!("Not shown: {} other messages", 2 * hidden));
-    text.assert_contains("seq-kv rejected 30 of 30 cas calls (error 22).");
+    text.assert_contains("seq-kv replied with 30 error messages.");
 }
 
 #[test]

@@ -227,21 +227,9 @@ const formatTotal = (total, parts) => {
   return formatNumber(total) + (texts.length ? `, including ${texts.join(', ')}` : '');
 };
 
-/** @type {(kind: number) => number} */
-const countKind = kind => messages.kind.filter(each => each === kind).length;
-
-// The results count messages by type, and the star has only one. So the report counts its kinds,
-// which takes the whole recording.
-const hasKindCounts = isHubcast || (isStar && messageCount === results.server_messages.total);
-
 // Returns the messages by kind. Other programs have their own types.
 const listMessageParts = () => {
-  if (!hasKindCounts || data.has_ended_early) return [];
-  if (isStar)
-    return [
-      {name: 'delta', count: messageCount - countKind(ACK)},
-      {name: 'standalone ack', count: countKind(ACK)},
-    ];
+  if (isForeign || data.has_ended_early) return [];
   const {total, delta, ack, sync} = results.server_messages;
   return [
     {name: 'delta', count: delta},
@@ -254,8 +242,7 @@ const listMessageParts = () => {
 // Returns the facts that are known only if the run reached its end.
 const listOutcomes = () => {
   const server = results.server_messages;
-  const retransmitted = isStar ? countKind(RETRANSMISSION) : server.retransmitted;
-  const facts = hasKindCounts ? [['Deltas retransmitted', formatNumber(retransmitted)]] : [];
+  const facts = isForeign ? [] : [['Deltas retransmitted', formatNumber(server.retransmitted)]];
   if (results.bytes_per_op !== null) facts.push(['Bytes per operation', formatNumber(results.bytes_per_op)]);
   facts.push(['Dropped', formatNumber(server.dropped)]);
   if (server.duplicated) facts.push(['Duplicated', formatNumber(server.duplicated)]);

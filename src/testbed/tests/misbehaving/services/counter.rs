@@ -45,7 +45,7 @@ const CASES: &[Case] = &[
         runs: &[strict(ALL, CHALLENGE_4).fails_with(&[
             "'s final read returned ",
             "seq-kv -> n*  error code=22",
-            "seq-kv rejected * cas calls (error 22).",
+            "seq-kv rejected * of * cas calls",
         ])],
     },
     Case {

@@ -67,7 +67,7 @@ const CASES: &[Case] = &[
         runs: &[maelstrom(ALL, CONTENDED).fails_with(&[
             "problem: own steps (internal): T",
             "problem: intermediate read (G1b): T",
-            "lin-kv rejected * cas calls (error 22).",
+            "lin-kv rejected * of * cas calls",
         ]).slow()],
     },
     Case {
