@@ -171,6 +171,72 @@ fn a_request_that_hangs_without_a_fault_fails_a_story() {
     trace("hangs", story, Some(&cases)).assert(1, words);
 }
 
+/// Sends n1 a message for each write, to which n1 replies.
+const GREETS: &str = r#"*'"hello_ok"'*) continue ;;
+    *'"hello"'*) echo '{"src":"n1","dest":"n0","body":{"type":"hello_ok"}}'; continue ;;
+    *'"broadcast"'* | *'"txn"'*) echo '{"src":"n0","dest":"n1","body":{"type":"hello"}}' ;;
+    esac; case $line in *'"topology"'*) ;;"#;
+
+#[test]
+fn a_drop_or_a_delay_excuses_a_timeout_but_a_duplicate_does_not() {
+    let cases = &[
+        GREETS,
+        r#"*'"message":12'*) continue ;;"#,
+        ACCEPTS,
+        READS_11,
+    ]
+    .concat();
+    let start = "nodes 2\nexpect all\n0 broadcast n0 11\n0 broadcast n0 12";
+
+    std::thread::scope(|scope| {
+        for (name, fault, status) in [
+            ("copy", "0 duplicate n1 n0 after 300", 1),
+            ("cut-copy", "0 duplicate n1 n0 after 4000\n3000 cut n1", 1),
+            (
+                "only-copy",
+                "0 duplicate n1 n0 after 4000\n0 duplicate n1 n0 after 4000\n\
+                 0 cut n1 n0\n3000 heal",
+                0,
+            ),
+            ("delayed", "0 delay n1 n0 by 4900", 0),
+        ] {
+            let story = format!("{start}\n{fault}\n5500 end");
+            let words = if status == 0 {
+                "PASS"
+            } else {
+                "FAIL: n0 did not reply"
+            };
+            scope.spawn(move || trace(name, &story, Some(cases)).assert(status, words));
+        }
+    });
+}
+
+#[test]
+fn a_story_without_final_reads_gives_the_nodes_time_to_settle() {
+    let cases = [GREETS, r#"*) body='"type":"txn_ok","txn":[["w",1,5]]' ;;"#].concat();
+    let story = "nodes 2\n0 delay n0 n1 by 300\n0 txn n0 w 1 5";
+    let traced = trace("settles", story, Some(&cases));
+    assert_eq!(traced.requests("n0"), ["txn", "hello_ok"]);
+}
+
+#[test]
+fn a_copy_or_a_late_message_that_never_arrives_gets_a_warning() {
+    for fault in ["0 duplicate n1 n0 after 2000", "0 delay n1 n0 by 2000"] {
+        for (rest, has_warning) in [
+            ("2000 end", true),
+            ("1900 cut n1", true),
+            ("1900 kill n0", true),
+            ("1900 kill n0\n2500 start n0", false),
+            ("4000 end", false),
+        ] {
+            let story = format!("nodes 2\n{fault}\n0 broadcast n1 11\n{rest}");
+            let output = trace("undelivered", &story, None).output;
+            let warning = format!("warning: '{fault}'");
+            assert_eq!(output.contains(&warning), has_warning, "{story}\n{output}");
+        }
+    }
+}
+
 #[test]
 fn a_forgotten_commit_fails_on_its_own_node_but_warns_on_others() {
     let forgets = r#"*'"send"'*) body='"type":"send_ok","offset":0' ;;

@@ -19,6 +19,7 @@ use crate::story::{KEY, Story, Subject};
 use crate::support::words::{duration, join, list, plural, seconds, was_or_were};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{AnomalyKind, FindingKind};
+use crate::world::network::Timing;
 
 /// The maximum number of per-node findings to list in a verdict.
 const MAX_CLAUSES: usize = 2;
@@ -174,9 +175,20 @@ pub fn had_fault(run: &Recorded<'_>) -> bool {
         || run.outages.iter().any(|outages| !outages.is_empty())
 }
 
-/// Describes the first request that timed out in a fault-free run.
+/// Whether a fault may have kept a node waiting. A copy cannot have, even if it was dropped.
+fn has_excuse_for_timeout(run: &Recorded<'_>) -> bool {
+    let mut passages = run.messages.iter().flat_map(|message| message.passages());
+    let has_withheld = passages.any(|passage| match passage.timing {
+        Timing::OnTime => passage.dropped.is_some(),
+        Timing::Late(_) => true,
+        Timing::Copy(_) => false,
+    });
+    has_withheld || run.outages.iter().any(|outages| !outages.is_empty())
+}
+
+/// Describes the first request that timed out, unless a fault excuses that.
 fn find_hang(story: &Story, run: &Recorded<'_>) -> Option<String> {
-    if had_fault(run) {
+    if has_excuse_for_timeout(run) {
         return None;
     }
     let is_required = |it: &&Operation<'_>| !(story.may_reads_fail && it.kind == "read");

@@ -1,12 +1,12 @@
 //! Picks the messages that a [story](crate::story) drops, delays or duplicates, and tracks whether
-//! those events and its cuts meet any.
+//! those events and its cuts take effect.
 
 use std::time::Duration;
 
 use crate::story::{Action, Interception, Pick};
-use crate::world::network::MessageFault;
+use crate::world::network::{MessageFault, Timing};
 
-/// An event that has not met a message yet.
+/// An event that has not taken effect yet.
 #[derive(Debug)]
 struct Pending {
     /// The event in story syntax.
@@ -20,6 +20,10 @@ struct Pending {
 enum Kind {
     /// Takes one upcoming message. A `countdown` of 1 means the next one.
     Intercept { countdown: u64, fault: MessageFault },
+    /// Has delayed message `id`, which has yet to reach its node.
+    Late { id: u64 },
+    /// Has duplicated message `id`, whose copy has yet to reach its node.
+    Copy { id: u64 },
     /// Drops every message until it is healed.
     Cut,
 }
@@ -82,8 +86,8 @@ impl Effects {
         }
     }
 
-    /// Counts an outgoing message. Returns the fault of the event that takes it, if one does.
-    pub fn intercept(&mut self, src: usize, dest: usize) -> Option<MessageFault> {
+    /// Counts outgoing message `id`. Returns the fault of the event that takes it, if one does.
+    pub fn intercept(&mut self, id: u64, src: usize, dest: usize) -> Option<MessageFault> {
         let mut taken = None;
         self.pending.retain_mut(|event| {
             if event.applies_to(src, dest)
@@ -91,7 +95,12 @@ impl Effects {
             {
                 if *countdown == 1 && taken.is_none() {
                     taken = Some(*fault);
-                    return false;
+                    event.kind = match fault {
+                        MessageFault::Lose => return false,
+                        MessageFault::Delay(_) => Kind::Late { id },
+                        MessageFault::Duplicate(_) => Kind::Copy { id },
+                    };
+                    return true;
                 }
                 // An event that was due too stays at 1, and takes the next message.
                 *countdown = (*countdown - 1).max(1);
@@ -107,14 +116,26 @@ impl Effects {
         self.pending.retain(|event| !drops_it(event));
     }
 
-    /// Returns a warning for each event that met no message.
+    /// Notes that a node has got message `id`.
+    pub fn handle_delivery(&mut self, id: u64, timing: Timing) {
+        let fulfilled = match timing {
+            Timing::OnTime => return,
+            Timing::Late(_) => Kind::Late { id },
+            Timing::Copy(_) => Kind::Copy { id },
+        };
+        self.pending.retain(|event| event.kind != fulfilled);
+    }
+
+    /// Returns a warning for each event that did not do what it says.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         self.pending.iter().map(|event| {
-            let reason = match event.kind {
-                Kind::Intercept { .. } => "no such message was sent",
-                Kind::Cut => "no message was due to arrive while it lasted",
+            let outcome = match event.kind {
+                Kind::Intercept { .. } => "had no effect: no such message was sent",
+                Kind::Late { .. } => "acted like 'lose': the message never arrived",
+                Kind::Copy { .. } => "had no effect: the copy never arrived",
+                Kind::Cut => "had no effect: no message was due to arrive while it lasted",
             };
-            format!("'{}' had no effect: {reason}", event.line)
+            format!("'{}' {outcome}", event.line)
         })
     }
 }
@@ -142,9 +163,11 @@ mod tests {
             })
         };
         let mut effects = effects(&[2, 1, 4, 9].map(lose));
-        let lost: Vec<bool> = (0..5).map(|_| effects.intercept(0, 1).is_some()).collect();
+        let lost: Vec<bool> = (0..5)
+            .map(|id| effects.intercept(id, 0, 1).is_some())
+            .collect();
         assert_eq!(lost, [true, true, false, true, false]);
-        assert_eq!(effects.intercept(1, 0), None);
+        assert_eq!(effects.intercept(5, 1, 0), None);
         let expected = "'7 lose n0 n1 9' had no effect: no such message was sent";
         assert_eq!(effects.warnings().collect::<Vec<_>>(), [expected]);
     }

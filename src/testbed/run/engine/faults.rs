@@ -412,6 +412,7 @@ impl Engine<'_> {
             (State::Up, Origin::Client) => self.write_to(node, &line),
             (State::Up, Origin::Server { id, trip }) => {
                 self.recording.record(now, trip.end(id, now))?;
+                self.transport.effects.handle_delivery(id, trip.timing);
                 self.host.handle_delivery(id, trip.timing);
                 self.write_to(node, &line)
             }

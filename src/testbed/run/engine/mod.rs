@@ -242,7 +242,7 @@ impl<'a> Engine<'a> {
                 .enforce(&[AnomalyKind::UnknownValue, AnomalyKind::ForgottenCommit]);
         }
 
-        // Warn of each network fault in a story that met no message.
+        // Warn of each network fault in a story that did not take effect.
         verdict.warnings.extend(self.transport.effects.warnings());
 
         // `test` takes Maelstrom's command line, so say if its default consistency model differs.

@@ -211,7 +211,7 @@ impl Engine<'_> {
             self.counts.server.duplicated += 1;
         }
         let random_loss = delay.is_none().then_some(MessageFault::Lose);
-        let fault = random_loss.or(self.transport.effects.intercept(src, dest));
+        let fault = random_loss.or(self.transport.effects.intercept(id, src, dest));
 
         // Tell the host, which runs the nodes. The host of `trace` describes each message.
         self.host.handle_sending(id, src, &line, fault);

@@ -154,9 +154,10 @@ impl Engine<'_> {
         }
     }
 
-    /// How long the nodes get to converge between the load and the final requests.
+    /// How long the nodes get to converge between the load and the final requests. A story gives them
+    /// that time even if it has no such requests.
     pub(super) fn quiet_time(&self) -> Duration {
-        if self.has_final_phase() {
+        if self.has_final_phase() || self.is_story() {
             self.options.load.quiet
         } else {
             Duration::ZERO

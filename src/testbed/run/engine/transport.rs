@@ -25,7 +25,7 @@ pub const MAX_IN_FLIGHT: usize = 256 << 20;
 pub struct Transport {
     pub network: Network,
     pub services: Services,
-    /// The story's faults that have not met a message yet.
+    /// The story's faults that have not taken effect yet.
     pub effects: Effects,
     pub floods: Floods,
     /// One per server. Only used with Maelstrom's quirks.
