@@ -100,6 +100,8 @@ impl Case {
                 node,
                 period,
                 is_final,
+                overdue: None,
+                last_message: None,
             });
         }
         if !self.kind.may_be_slowness() {
@@ -316,6 +318,8 @@ fn stalls_explain_a_short_timeout_despite_an_ordinary_error() {
             node: 0,
             period,
             is_final: false,
+            overdue: None,
+            last_message: None,
         });
         let options = parse_run("test -w lin-kv --node-count 1 --bin ./node");
         RunResult::new(&options, counts, Verdict::default())

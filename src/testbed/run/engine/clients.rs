@@ -91,7 +91,8 @@ pub struct Abandoned {
 /// Why a request's outcome is unknown.
 #[derive(Clone, Copy, Debug)]
 pub enum Doubt {
-    Timeout,
+    /// It timed out, and has this index among the counts' timeouts.
+    Timeout(usize),
     /// The reply was an indefinite error, or had the wrong type.
     Reply,
 }
