@@ -201,3 +201,24 @@ fn the_report_shows_large_runs() {
     check_narrow_window(page, "hubs");
     page.finish();
 }
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_report_counts_the_copies_that_a_node_received() {
+    let page = &mut Page::start();
+    let run = "efficient --bin flood --virtual --node-count 2 --time-limit 2 --duplicate 1";
+    page.open("copies", run);
+    page.check(
+        "n0 receives each of n1's messages twice",
+        "(async () => {
+           const count = async (node, pattern) => {
+             location.hash = 't=999&node=' + node;
+             await until(() => hubcast.state.node === node); await drawn();
+             return Number($('picked').textContent.match(pattern)[1]);
+           };
+           const [sent, received] = [await count(1, /sent (\\d+)/), await count(0, /received (\\d+)/)];
+           return sent > 0 && received === 2 * sent || [sent, received];
+         })()",
+    );
+    page.finish();
+}

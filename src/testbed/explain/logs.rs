@@ -87,12 +87,8 @@ fn quote_message_before_crash(
     };
     let logged = run.read_log(node).iter().find(|it| is_error(&it.text))?.at;
 
-    let received = run
-        .messages
-        .iter()
-        .filter(|it| it.dest == Party::Node(node));
-    let received = received.filter(|it| it.arrived.is_some_and(|at| at.time <= logged));
-    let last = received.max_by_key(|it| it.arrived)?;
+    let received = run.list_arrivals(Party::Node(node));
+    let (_, last) = received.iter().rfind(|(at, _)| at.time <= logged)?;
     let body = abridge(last.body.load());
     Some(format!("{body} from {}", run.name(last.src)))
 }

@@ -179,7 +179,7 @@ pub fn had_fault(run: &Recorded<'_>) -> bool {
 fn has_excuse_for_timeout(run: &Recorded<'_>) -> bool {
     let mut passages = run.messages.iter().flat_map(|message| message.passages());
     let has_withheld = passages.any(|passage| match passage.timing {
-        Timing::OnTime => passage.dropped.is_some(),
+        Timing::OnTime => passage.dropped().is_some(),
         Timing::Late(_) => true,
         Timing::Copy(_) => false,
     });

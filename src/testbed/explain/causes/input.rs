@@ -120,7 +120,7 @@ fn find_last_action(exchanges: &Exchanges<'_>, stop: &StoppedReader) -> Option<u
 /// The reply to a call that a node made after its last read, if it was delivered.
 fn find_unread_reply(exchanges: &Exchanges<'_>, call: usize) -> Option<usize> {
     let reply = exchanges.reply(call)?;
-    exchanges.run.messages[reply].arrived.map(|_| reply)
+    exchanges.run.messages[reply].first_arrival().map(|_| reply)
 }
 
 fn describe_stop(

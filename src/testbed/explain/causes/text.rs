@@ -94,18 +94,23 @@ impl Explanation {
         let follows_value = self.word.is_some() && !self.is_timeline;
         if follows_value && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
             let all = rows.clone();
-            rows.retain(|row| row.is_general_or_at(&self.nodes));
 
-            // Deliveries go first, since a drop or a fault may be the cause.
-            let is_delivery = |row: &Sentence| row.mark() == Some(LaneMark::Received);
-            while rows.len() > MAX_MESSAGES
-                && let Some(last) = rows.iter().rposition(is_delivery)
-            {
-                rows.remove(last);
+            // Log lines go first, and then deliveries, since a drop or a fault may be the cause.
+            remove_excess(&mut rows, LaneMark::Event);
+            let without_logs = rows.clone();
+            if rows.len() > MAX_MESSAGES {
+                rows.retain(|row| row.is_general_or_at(&self.nodes));
+            }
+            remove_excess(&mut rows, LaneMark::Received);
+
+            // A single event takes no more room than its count.
+            if without_logs.len() == rows.len() + 1 {
+                rows = without_logs;
             }
             match all.len() - rows.len() {
-                0 | 1 => rows = all,
-                hidden => facts.push(format!("Not shown: {hidden} other events.")),
+                0 => {}
+                1 if rows.len() <= MAX_MESSAGES => rows = all,
+                hidden => facts.push(format!("Not shown: {}.", plural(hidden, "other event"))),
             }
 
             // A gap among the rest gets a mark, or a node might restart without having been killed.
@@ -192,12 +197,17 @@ impl Explanation {
 
     /// Adds the nodes' log lines about the item, and sorts all sentences by time.
     pub(super) fn add_log_lines(&mut self, run: &Recorded<'_>) {
+        // Before a client has sent the item, a line can have its word only by coincidence.
+        let is_request = |row: &&Sentence| row.mark() == Some(LaneMark::Client);
+        let requests = self.sentences.iter().filter(is_request);
+        let start = requests.map(|row| row.at).min().unwrap_or_default();
+
         let nodes: BTreeSet<usize> = self.marked_nodes().collect();
         let mut lines = Vec::new();
         for node in nodes {
             let mut log = select_evidence(run.read_log(node), |line| &line.text);
             if let Some(word) = &self.word {
-                log.retain(|line| has_word(&line.text, word));
+                log.retain(|line| line.at >= start && has_word(&line.text, word));
             }
             if log.len() > MAX_LOG_LINES || self.word.is_none() {
                 log.retain(|line| self.has_event(node, line.at));
@@ -322,6 +332,15 @@ impl Recorded<'_> {
         let (dir, lines) = (self.directory.join("node-logs"), plural(count, "line"));
         let (dir, files) = (dir.display(), list(files));
         (count > 0).then(|| format!("Not shown: {lines} of stderr, in {dir} ({files})"))
+    }
+}
+
+/// Removes the last rows with this `mark`, for as long as there are too many for a timeline.
+fn remove_excess(rows: &mut Vec<Sentence>, mark: LaneMark) {
+    while rows.len() > MAX_MESSAGES
+        && let Some(last) = rows.iter().rposition(|row| row.mark() == Some(mark))
+    {
+        rows.remove(last);
     }
 }
 

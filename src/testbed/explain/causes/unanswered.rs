@@ -350,7 +350,7 @@ impl<'a> Requests<'a> {
             };
             let has_given_up = operation.outcome != Completion::Ok && operation.ended.is_some();
             // A node cannot reply to a request that was dropped on its way.
-            let is_unanswered = has_given_up && reply.is_none() && message.dropped.is_none();
+            let is_unanswered = has_given_up && reply.is_none() && message.dropped().is_none();
             let is_excused = || run.find_interference(operation).is_some();
             all.push(Request {
                 message,
@@ -403,13 +403,8 @@ impl<'a> Requests<'a> {
         requests: &[&Request<'a>],
         others: impl IntoIterator<Item = &'a Message<'a>>,
     ) -> Silence {
-        // The focus names messages by their index in the run's messages, which are sorted by when
-        // they were sent.
-        let messages = &self.run.messages;
-        let index_of =
-            |message: &Message<'_>| messages.partition_point(|each| each.sent < message.sent);
         let mut focus = Focus::on(requests.iter().map(|request| request.operation).collect());
-        focus.messages = others.into_iter().map(index_of).collect();
+        focus.messages = others.into_iter().map(|it| self.run.index_of(it)).collect();
 
         let exchanges = self.exchanges.get_or_init(|| Exchanges::new(self.run));
         let explanation = Explanation {
@@ -676,11 +671,12 @@ impl<'a> Requests<'a> {
     /// The last message that the node exchanged with a peer or service before this request.
     fn last_contact(&self, request: &Request<'a>) -> Option<&'a Message<'a>> {
         let (node, at) = (Party::Node(self.node), request.message.sent);
-        self.run.messages.iter().rfind(|each| {
-            let was_sent = each.src == node && each.sent < at;
-            let has_arrived = each.dest == node && each.arrived.is_some_and(|arrived| arrived < at);
-            each.is_between_servers() && (was_sent || has_arrived)
-        })
+        let sent = self.sent_after(Mark::default()).map(|it| (it.sent, it));
+        let (_, last) = sent
+            .chain(self.run.list_arrivals(node))
+            .filter(|(when, each)| *when < at && each.is_between_servers())
+            .max_by_key(|(when, _)| *when)?;
+        Some(last)
     }
 
     /// Returns a sentence on whether the node kept sending messages after `since`, when it stopped
@@ -702,13 +698,10 @@ impl<'a> Requests<'a> {
             return (text, Vec::new());
         }
 
-        let next = self
-            .run
-            .messages
-            .iter()
-            .filter(|each| each.dest == Party::Node(self.node) && each.is_between_servers())
-            .filter(|each| each.arrived > Some(last.sent))
-            .min_by_key(|each| each.arrived);
+        let mut arrivals = self.run.list_arrivals(Party::Node(self.node)).into_iter();
+        let next = arrivals
+            .find(|(at, each)| *at > last.sent && each.is_between_servers())
+            .map(|(_, next)| next);
         let text = format!(" Its last message was at {}.", seconds(last.sent.time));
         (text, [last].into_iter().chain(next).collect())
     }

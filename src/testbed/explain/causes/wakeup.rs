@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::nodes::stalls::LONG_DELAY;
 use crate::recording::reader::{Message, Party, Recorded};
+use crate::world::network::Timing;
 
 /// The longest time from a line's arrival to a message that this line may have set off.
 pub(super) const MAX_REACTION: Duration = Duration::from_millis(50);
@@ -28,20 +29,14 @@ impl<'a> Wakeup<'a> {
         reply: &'a Message<'a>,
     ) -> Option<Wakeup<'a>> {
         let node = request.dest;
-        let arrival = |line: &Message<'_>| line.arrived.unwrap_or(line.sent);
-        let mut lines: Vec<&Message<'_>> = run
-            .messages
-            .iter()
-            .filter(|line| line.dest == node && line.arrived.is_some())
-            .filter(|line| (request.sent..reply.sent).contains(&arrival(line)))
-            .collect();
-        lines.sort_by_key(|line| arrival(line));
+        let mut lines = run.list_arrivals(node);
+        lines.retain(|(at, _)| (request.sent..reply.sent).contains(at));
 
         // Other lines may have followed the one that woke the node, before it got to reply.
-        let is_recent = |line: &&Message<'_>| reply.sent.time - arrival(line).time <= MAX_REACTION;
-        let (earlier, recent) = lines.split_at(lines.iter().position(is_recent)?);
-        let (previous, next) = (*earlier.last()?, recent[0]);
-        let has_waited = arrival(next).time - arrival(previous).time >= LONG_DELAY;
+        let earlier = lines.partition_point(|(at, _)| reply.sent.time - at.time > MAX_REACTION);
+        let (slept, previous) = *lines[..earlier].last()?;
+        let (woke, next) = *lines.get(earlier)?;
+        let has_waited = woke.time - slept.time >= LONG_DELAY;
 
         // A node has a reason to wait for a reply, or for what a fault keeps from it.
         let is_reply =
@@ -50,7 +45,8 @@ impl<'a> Wakeup<'a> {
             .messages_after(request.sent)
             .iter()
             .take_while(|each| each.sent < reply.sent)
-            .any(|each| each.has_met_fault() && (each.src == node || each.dest == node));
+            .filter(|each| each.src == node || each.dest == node)
+            .any(|each| each.dropped().is_some() || each.main_passage().timing != Timing::OnTime);
 
         (has_waited && !is_reply && !has_met_fault).then_some(Wakeup {
             previous,

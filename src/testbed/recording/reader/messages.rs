@@ -8,11 +8,12 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::rc::Rc;
+use std::time::Duration;
 
 use hubcast::json::Json;
 
 use super::body::Body;
-use super::{Message, Outage, Partition, Party, Passage, Recorded, Unread};
+use super::{Fate, Message, Outage, Partition, Party, Passage, Passages, Recorded, Unread};
 use crate::nodes::stalls::Stall;
 use crate::recording::event::{NodeChange, RunEvent, text_of};
 use crate::recording::stream::{Span, Stream};
@@ -59,30 +60,34 @@ impl Message<'_> {
         match *event {
             RunEvent::Delay { by, .. } => self.add_passages(MessageFault::Delay(by)),
             RunEvent::Duplicate { after, .. } => self.add_passages(MessageFault::Duplicate(after)),
-            RunEvent::Receive { wire, is_copy, .. } => {
-                // A duplicated message arrives twice, and the first time counts.
-                if self.arrived.is_none() {
-                    self.arrived = Some(now);
-                    self.wire = wire;
-                }
-                if let Some(passage) = self.scripted.get_mut(usize::from(is_copy)) {
-                    passage.arrived = Some(now);
-                    passage.wire = wire;
-                }
+            RunEvent::Receive { wire, is_copy, .. } if self.is_between_servers() => {
+                self.end_passage(is_copy, now, Fate::Arrived, wire);
             }
             RunEvent::Drop { why, is_copy, .. } => {
-                self.dropped = Some((now, why));
-                if let Some(passage) = self.scripted.get_mut(usize::from(is_copy)) {
-                    passage.dropped = self.dropped;
-                }
+                self.end_passage(is_copy, now, Fate::Dropped(why), None);
             }
             RunEvent::Stale { .. } => self.is_stale = true,
             RunEvent::Dequeue { .. } => self.dequeued = Some(now),
             _ => {}
         }
+    }
 
-        if self.scripted.iter().any(|it| it.arrived.is_some()) {
-            self.dropped = None;
+    /// Ends the passage of the message, or of a story's copy. The recording does not announce a
+    /// copy from `--duplicate`: it shows when a passage between servers ends for a second time.
+    fn end_passage(&mut self, is_copy: bool, now: Mark, fate: Fate, wire: Option<Duration>) {
+        let is_between_servers = self.is_between_servers();
+        let Some(passage) = self.passages_mut().get_mut(usize::from(is_copy)) else {
+            return;
+        };
+
+        let end = Some((now, fate));
+        if is_between_servers && let Some((first, _)) = passage.end {
+            let timing = Timing::Copy(now.time - first.time);
+            let copy = Passage { timing, end, wire };
+            self.passages = Passages::Many([self.passages(), &[copy]].concat().into());
+        } else {
+            passage.end = end;
+            passage.wire = wire;
         }
     }
 
@@ -91,7 +96,7 @@ impl Message<'_> {
             timing,
             ..Passage::default()
         };
-        self.scripted = Timing::list(Some(fault)).map(begin).collect();
+        self.passages = Passages::Many(Timing::list(Some(fault)).map(begin).collect());
     }
 }
 
@@ -163,17 +168,14 @@ impl<'a> Recorded<'a> {
             dest,
             body: bodies.create(body, is_for_service, span),
             sent: now,
-            arrived: None,
-            wire: None,
             dequeued: None,
-            dropped: None,
             is_stale: false,
-            scripted: Box::default(),
+            passages: Passages::One(Passage::default()),
         };
 
         // A message from or to a client arrives instantly, so no `recv` event will follow.
         if !message.is_between_servers() {
-            message.arrived = Some(now);
+            message.end_passage(false, now, Fate::Arrived, None);
         }
         Some(message)
     }

@@ -7,6 +7,7 @@ mod body;
 mod files;
 mod history;
 mod messages;
+mod passages;
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
@@ -26,10 +27,11 @@ use crate::nodes::read_log;
 use crate::nodes::stalls::{MARGIN, Stall};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
-use crate::world::network::{DropReason, MessageFault, Timing};
 use crate::world::services;
 pub use body::Body;
 pub use files::Files;
+use passages::Passages;
+pub use passages::{Fate, Passage};
 
 /// The sender or receiver of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -98,29 +100,11 @@ pub struct Message<'a> {
     /// When it was sent. Each [`Mark`]'s index is a line number in `messages.jsonl`, which orders
     /// simultaneous events.
     pub sent: Mark,
-    /// When it first arrived. Client messages arrive instantly.
-    pub arrived: Option<Mark>,
-    /// The delay that the network gave it, if it took longer than that to arrive.
-    pub wire: Option<Duration>,
     /// When the node was given this request from a client, if it had to wait in the testbed.
     pub dequeued: Option<Mark>,
-    /// When and why the network dropped it. One that a story duplicates counts as dropped only if
-    /// it never arrived.
-    pub dropped: Option<(Mark, DropReason)>,
     /// Whether it is a stale reply from `seq-kv`.
     pub is_stale: bool,
-    /// Its passages if a story delayed or duplicated it, and otherwise empty.
-    scripted: Box<[Passage]>,
-}
-
-/// One trip of a message over its link. A message that a story duplicates makes two.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Passage {
-    pub timing: Timing,
-    pub arrived: Option<Mark>,
-    /// As in [`Message::wire`].
-    pub wire: Option<Duration>,
-    pub dropped: Option<(Mark, DropReason)>,
+    passages: Passages,
 }
 
 /// A client's operation.
@@ -202,57 +186,6 @@ impl Message<'_> {
         self.body.kind()
     }
 
-    /// The passage of the message itself, and then that of a story's copy.
-    pub fn passages(&self) -> impl Iterator<Item = Passage> {
-        let ordinary = self.scripted.is_empty().then_some(Passage {
-            timing: Timing::OnTime,
-            arrived: self.arrived,
-            wire: self.wire,
-            dropped: self.dropped,
-        });
-        self.scripted.iter().copied().chain(ordinary)
-    }
-
-    /// Whether a story has delayed or duplicated it.
-    pub fn is_late_or_copied(&self) -> bool {
-        !self.scripted.is_empty()
-    }
-
-    /// Whether any fault has dropped, delayed or duplicated it.
-    pub fn has_met_fault(&self) -> bool {
-        self.dropped.is_some() || self.is_late_or_copied()
-    }
-
-    /// The passage that [`Message::arrived`] or [`Message::dropped`] is about.
-    pub fn main_passage(&self) -> Passage {
-        let is_main = |it: &Passage| (it.arrived, it.dropped) == (self.arrived, self.dropped);
-        self.passages().find(is_main).unwrap_or_default()
-    }
-
-    /// When it arrived, and when a story's copy did.
-    pub fn arrivals(&self) -> impl Iterator<Item = Mark> {
-        self.passages().filter_map(|passage| passage.arrived)
-    }
-
-    /// What the network did to it, apart from partitions.
-    pub fn fault(&self) -> Option<MessageFault> {
-        self.passages()
-            .find_map(|it| match (it.timing, it.dropped) {
-                (Timing::Late(by), _) => Some(MessageFault::Delay(by)),
-                (Timing::Copy(after), _) => Some(MessageFault::Duplicate(after)),
-                (_, Some((_, DropReason::Loss))) => Some(MessageFault::Lose),
-                _ => None,
-            })
-    }
-
-    /// The receiving node and arrival time; `None` if the message never reached a node.
-    pub fn delivery(&self) -> Option<(usize, Mark)> {
-        match self.dest {
-            Party::Node(node) => Some((node, self.arrived?)),
-            _ => None,
-        }
-    }
-
     /// The sender and receiver, if both are nodes.
     pub fn link(&self) -> Option<(usize, usize)> {
         match (self.src, self.dest) {
@@ -287,6 +220,21 @@ impl<'a> Recorded<'a> {
     /// The messages sent after `at`.
     pub fn messages_after(&self, at: Mark) -> &[Message<'a>] {
         &self.messages[self.messages.partition_point(|message| message.sent <= at)..]
+    }
+
+    /// A message's index in [`Recorded::messages`].
+    pub fn index_of(&self, message: &Message<'_>) -> usize {
+        self.messages.partition_point(|it| it.sent < message.sent)
+    }
+
+    /// Everything that reached `dest`, including copies, in order of arrival.
+    pub fn list_arrivals(&self, dest: Party) -> Vec<(Mark, &Message<'a>)> {
+        let mut arrivals = Vec::new();
+        for message in self.messages.iter().filter(|it| it.dest == dest) {
+            arrivals.extend(message.arrivals().map(|at| (at, message)));
+        }
+        arrivals.sort_by_key(|(at, _)| *at);
+        arrivals
     }
 
     /// When `node` was given the request that a client `sent`. One for a node that is down either
@@ -336,7 +284,7 @@ impl<'a> Recorded<'a> {
     /// The reply to a message, if there was one.
     pub fn find_reply(&self, request: &Message<'_>) -> Option<&Message<'a>> {
         let id = request.body.get("msg_id")?;
-        self.messages_after(request.arrived?)
+        self.messages_after(request.first_arrival()?)
             .iter()
             .filter(|message| message.src == request.dest && message.dest == request.src)
             .find(|message| match message.body.get("in_reply_to") {

@@ -262,7 +262,9 @@ impl<'a> Search<'a> {
             .messages
             .iter()
             .enumerate()
-            .filter_map(|(index, message)| message.delivery().map(|(node, _)| (index, node)))
+            .filter_map(|(index, message)| {
+                message.deliveries().next().map(|(node, _)| (index, node))
+            })
             .flat_map(|(index, node)| {
                 let items = self.candidate_items(index);
                 items.map(move |(field, item)| (field, node, item))

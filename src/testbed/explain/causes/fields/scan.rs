@@ -41,7 +41,7 @@ impl Field {
     /// `message`. `item` is the number's index, if a client had sent it by then.
     fn record(&mut self, number: i64, item: Option<usize>, message: &Message<'_>) {
         self.numbers += 1;
-        self.has_arrived |= message.arrived.is_some();
+        self.has_arrived |= message.first_arrival().is_some();
         self.unknown += usize::from(item.is_none());
         self.length += 1;
         self.longest = self.longest.max(self.length);
@@ -72,7 +72,7 @@ impl Search<'_> {
 
             if !found.is_empty() {
                 self.add_event(message.sent, ItemEvent::Sent { message: index });
-                if let Some(at) = message.arrived {
+                if let Some(at) = message.first_arrival() {
                     self.add_event(at, ItemEvent::Arrived { message: index });
                 }
             }

@@ -35,7 +35,7 @@ impl Values<'_> {
     /// How long values waited in the nodes early in the run and late in it, if that kept growing.
     pub fn find_growing_backlog(&self) -> Option<[Duration; 2]> {
         // A dropped message makes its values wait too, and an unreadable one makes them seem to.
-        if self.run.messages.iter().any(|it| it.dropped.is_some()) || !self.are_recognised() {
+        if self.run.messages.iter().any(|it| it.dropped().is_some()) || !self.are_recognised() {
             return None;
         }
 

@@ -219,7 +219,7 @@ fn mean_of(cargoes: &[Cargo], count: fn(&Cargo) -> usize) -> f64 {
 fn find_purpose(message: &Message<'_>, cargo: Cargo, is_repeat: bool) -> Purpose {
     if cargo.new > 0 {
         Purpose::New
-    } else if cargo.values > 0 && message.dropped.is_some() {
+    } else if cargo.values > 0 && message.dropped().is_some() {
         Purpose::Dropped
     } else if message.is_reply() {
         Purpose::Reply

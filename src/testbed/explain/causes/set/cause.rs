@@ -197,11 +197,11 @@ impl<'a> Spread<'a> {
         self.receipts(node, messages).into_iter().max()
     }
 
-    /// The first delivered message that mentions the value and was sent to `node` after `since`.
+    /// The first message that mentions the value and reached `node` after `since`.
     pub(super) fn find_mention(&self, node: usize, since: Mark) -> Option<(Mark, &'a Message<'a>)> {
         self.messages_to(node, &self.mentions)
-            .filter(|each| each.sent >= since)
-            .filter_map(|each| Some((each.arrived?, each)))
+            .flat_map(|each| each.arrivals().map(move |at| (at, each)))
+            .filter(|(at, _)| *at >= since)
             .min_by_key(|(at, _)| *at)
     }
 
@@ -303,16 +303,13 @@ impl<'a> Spread<'a> {
             return None;
         }
 
-        let has_woken_it = |input: &&Message<'_>| {
-            let is_just_before =
-                |at: Mark| at < last.sent && output.sent.time - at.time <= MAX_REACTION;
-            input.arrived.is_some_and(is_just_before)
-        };
+        let has_woken_it =
+            |&(at, _): &(Mark, _)| at < last.sent && output.sent.time - at.time <= MAX_REACTION;
         let inputs = traffic.delivered_before(src, end);
         // Many nodes send nothing when they are read.
         let exception = if has_woken_it(inputs.last()?) {
             ""
-        } else if has_woken_it(inputs.iter().rfind(|it| it.kind() != "read")?) {
+        } else if has_woken_it(inputs.iter().rfind(|(_, it)| it.kind() != "read")?) {
             " apart from reads"
         } else {
             return None;
@@ -380,13 +377,14 @@ impl<'a> Spread<'a> {
         };
 
         // The node certainly had the value if it returned it once, or got it from a client. A later
-        // message with values may then have replaced the node's set, so quote the newest one.
+        // message with values may then have replaced the node's set, so quote the last to arrive.
         let is_from_client = message.is_none();
         let had_value = last_with.is_some() || is_from_client;
         let traffic = &self.values.value_traffic;
         if had_value
             && let Some(read) = first_without
-            && let Some(suspect) = traffic.newest_delivered(node, since, read.ended)
+            && let Some(&(arrived, suspect)) = traffic.delivered_before(node, read.ended).last()
+            && arrived > since
         {
             let src = self.run.name(suspect.src);
             let kind = suspect.kind();
@@ -486,7 +484,7 @@ impl<'a> Spread<'a> {
     }
 
     /// Describes what `src` sent to `dest`, or to any node, after `since`. Messages with values
-    /// take precedence: " n1's next message was `gossip` {"value":7} to n2 at 0.420 s."
+    /// take precedence: " n1's next message to n2 was `gossip` {"value":7} at 0.420 s."
     fn describe_next(&self, src: usize, dest: Option<usize>, since: Mark) -> String {
         let name = self.name(src);
         let later = self.values.traffic.sent_after(src, dest, since);
@@ -503,7 +501,10 @@ impl<'a> Spread<'a> {
             return self.describe_last_sent(src, dest);
         };
 
-        let mut text = format!(" {name}'s next message was {}.", self.describe_sent(next));
+        let is_very_next = next.sent == later[0].sent;
+        let which = if is_very_next { "" } else { " with values" };
+        let next = self.identify_sent(next, dest);
+        let mut text = format!(" {name}'s next message{which} {next}.");
         if let [_, .., last] = with_values {
             let count = with_values.len() - 1;
             let last = self.describe_sent(last);
@@ -535,8 +536,17 @@ impl<'a> Spread<'a> {
 
         let at = last.sent.time;
         let error = self.run.describe_error(src, at..=at);
-        let (name, last) = (self.name(src), self.describe_sent(last));
-        format!(" {name}'s last message was {last}{reply}.{error}")
+        let (name, last) = (self.name(src), self.identify_sent(last, dest));
+        format!(" {name}'s last message {last}{reply}.{error}")
+    }
+
+    /// Continues "n1's last message" for one that was picked from those to `dest`, or to any node.
+    fn identify_sent(&self, message: &Message<'_>, dest: Option<usize>) -> String {
+        let Some(dest) = dest else {
+            return format!("to any node was {}", self.describe_sent(message));
+        };
+        let (to, kind, at) = (self.name(dest), message.kind(), seconds(message.sent.time));
+        format!("to {to} was `{kind}` {} at {at}", payload(message))
     }
 
     /// A message's type, payload, receiver and time.
@@ -552,6 +562,7 @@ impl<'a> Spread<'a> {
         let (name, by_end) = (self.name(node), self.describe_end(node));
         let last = attempts[attempts.len() - 1];
         let senders: BTreeSet<Party> = attempts.iter().map(|each| each.src).collect();
+        let has_retry = attempts.len() > senders.len();
         let senders = list(senders.iter().map(|sender| self.run.name(*sender)));
         let at = seconds(last.sent.time);
 
@@ -566,16 +577,22 @@ impl<'a> Spread<'a> {
             None => String::new(),
         };
 
-        let wakeup = self.describe_last_wakeup(node, last);
+        // A node's first send is no further attempt, even if other nodes have sent the value too.
+        let earlier = &attempts[..attempts.len() - 1];
+        let (noun, wakeup) = if earlier.is_empty() || earlier.iter().any(|it| it.src == last.src) {
+            ("attempt", self.describe_last_wakeup(node, last))
+        } else {
+            ("message", None)
+        };
         let late_sender = self.describe_late_sender(node);
-        if attempts.len() > 1 {
+        if has_retry {
             let (count, silence) = (
                 times(attempts.len()),
                 wakeup.or(late_sender).unwrap_or_default(),
             );
             return format!(
                 "{senders} sent it to {name} {count}, and none arrived; {subject} {past} the last \
-                 attempt, sent at {at}. No other had followed {by_end}{although}.{silence}"
+                 {noun}, sent at {at}. No other had followed {by_end}{although}.{silence}"
             );
         }
 
@@ -591,9 +608,14 @@ impl<'a> Spread<'a> {
             _ => String::new(),
         };
         let context = late_sender.unwrap_or(context);
+        let fate = if earlier.is_empty() {
+            format!("at {at}, but {subject} {past} the message")
+        } else {
+            format!("once each, and none arrived; {subject} {past} the last message, sent at {at}")
+        };
         format!(
-            "{senders} sent it to {name} at {at}, but {subject} {past} the message. It had not been \
-             retransmitted {by_end}{although}.{context}"
+            "{senders} sent it to {name} {fate}. It had not been retransmitted \
+             {by_end}{although}.{context}"
         )
     }
 }

@@ -44,7 +44,7 @@ impl Values<'_> {
                     if is_retry {
                         return None;
                     }
-                    if self.run.messages[*index].dropped.is_some() {
+                    if self.run.messages[*index].dropped().is_some() {
                         dropped_links.push((src, dest));
                         dropped.insert(*index);
                     }

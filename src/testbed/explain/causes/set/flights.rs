@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use hubcast::time::Instant;
 
 use super::Values;
-use crate::recording::reader::Recorded;
+use crate::recording::reader::{Fate, Message, Passage, Recorded};
+use crate::workloads::Mark;
 
 /// How a few values spread through the cluster.
 #[derive(Clone, Debug, Default)]
@@ -20,7 +21,7 @@ pub struct Flights {
     pub arrivals: Vec<Vec<Instant>>,
 }
 
-/// A message between two nodes.
+/// A message between two nodes, or a copy that the network made of one.
 #[derive(Clone, Copy, Debug)]
 pub struct Flight {
     pub src: usize,
@@ -63,23 +64,24 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
         return Err("no message with these values was recognised".into());
     }
 
-    // Note when each node first got each value, and in which message.
+    // Note when each node first got each value.
     let mut arrivals = vec![Vec::new(); run.nodes.len()];
     let mut first_deliveries = BTreeSet::new();
     for &item in &items {
         for (node, arrival) in values.spread(item).arrivals {
             arrivals[node].push(arrival.at.time);
-            first_deliveries.extend(arrival.message);
+            first_deliveries.insert(arrival.at);
         }
     }
     for times in &mut arrivals {
         times.sort();
     }
 
-    let messages = carriers
-        .into_iter()
-        .filter_map(|index| find_flight(run, index, &first_deliveries))
-        .collect();
+    let mut messages = Vec::new();
+    for message in carriers.into_iter().map(|index| &run.messages[index]) {
+        let passages = message.passages().iter();
+        messages.extend(passages.filter_map(|it| find_flight(message, it, &first_deliveries)));
+    }
     Ok(Flights {
         values: items.len(),
         start: values.operations[*first].begun.time,
@@ -88,26 +90,25 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
     })
 }
 
-/// The flight of message `index`, if it went between nodes and ended before the recording did.
-/// `first_deliveries` are the messages that were the first to bring some value to their receiver.
+/// The flight for a `passage`, if it went between nodes and ended before the recording did.
+/// `first_deliveries` are the arrivals that were the first to bring some value to their receiver.
 fn find_flight(
-    run: &Recorded<'_>,
-    index: usize,
-    first_deliveries: &BTreeSet<usize>,
+    message: &Message<'_>,
+    passage: &Passage,
+    first_deliveries: &BTreeSet<Mark>,
 ) -> Option<Flight> {
-    let message = &run.messages[index];
     let (src, dest) = message.link()?;
-    let (ended, end) = match (message.arrived, message.dropped) {
-        (Some(at), _) if first_deliveries.contains(&index) => (at.time, End::New),
-        (Some(at), _) => (at.time, End::Redundant),
-        (None, Some((at, _))) => (at.time, End::Dropped),
-        (None, None) => return None,
+    let (at, fate) = passage.end?;
+    let end = match fate {
+        Fate::Arrived if first_deliveries.contains(&at) => End::New,
+        Fate::Arrived => End::Redundant,
+        Fate::Dropped(_) => End::Dropped,
     };
     Some(Flight {
         src,
         dest,
         sent: message.sent.time,
-        ended,
+        ended: at.time,
         end,
     })
 }

@@ -95,7 +95,7 @@ impl Values<'_> {
         let operation = self.operations[item];
         let from_client = operation.node.zip(operation.ended);
         let carriers = self.carriers.by_item.get(item).into_iter();
-        let deliveries = carriers.filter_map(|index| self.run.messages[index].delivery());
+        let deliveries = carriers.flat_map(|index| self.run.messages[index].deliveries());
 
         let mut arrivals: Vec<Option<Mark>> = vec![None; reads.len()];
         let mut was_missed = vec![false; reads.len()];

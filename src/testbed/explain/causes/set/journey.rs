@@ -171,7 +171,7 @@ mod tests {
         let mut run = files.parse();
         run.backlogs = vec![Instant::from_millis(5010)..Instant::from_millis(5050)];
         for message in &mut run.messages {
-            message.wire = Some(Duration::from_millis(15));
+            message.passages_mut()[0].wire = Some(Duration::from_millis(15));
         }
 
         let item = StableItem {

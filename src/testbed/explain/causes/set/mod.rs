@@ -230,7 +230,7 @@ impl<'a> Values<'a> {
 
         // The carriers are in send order, but a later one may overtake an earlier one.
         for &carrier in carriers {
-            if let Some((node, at)) = self.run.messages[carrier].delivery() {
+            for (node, at) in self.run.messages[carrier].deliveries() {
                 let message = Some(carrier);
                 let arrival = Arrival { at, message };
                 let earliest = arrivals.entry(node).or_insert(arrival);

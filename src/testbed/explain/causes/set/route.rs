@@ -59,7 +59,8 @@ impl Spread<'_> {
     pub(super) fn find_step(&self, message: usize) -> Option<Step> {
         let message = &self.run.messages[message];
         let (src, dest) = message.link()?;
-        let arrived = message.arrived?;
+        let passage = message.main_passage();
+        let arrived = passage.arrived()?;
         let first = *self.arrivals.get(&src).filter(|it| it.at < message.sent)?;
 
         let returned = self.find_return(src, message.dest);
@@ -69,7 +70,7 @@ impl Spread<'_> {
             source: returned.filter(|it| it.at < message.sent).unwrap_or(first),
             sent: message.sent,
             arrived,
-            on_wire: message.wire.unwrap_or(arrived.time - message.sent.time),
+            on_wire: passage.wire.unwrap_or(arrived.time - message.sent.time),
         })
     }
 
@@ -89,7 +90,7 @@ impl Spread<'_> {
             .take_while(|&&index| self.run.messages[index].sent < to_another);
         let returns = earlier.filter_map(|&index| {
             let carrier = &self.run.messages[index];
-            let (receiver, at) = carrier.delivery()?;
+            let (receiver, at) = carrier.deliveries().min()?;
             let is_return = receiver == node && carrier.sent > first.sent && !carrier.is_reply();
             let message = Some(index);
             is_return.then_some(Arrival { at, message })

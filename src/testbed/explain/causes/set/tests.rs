@@ -43,7 +43,7 @@ fn shows_what_the_sender_did_after_a_drop_it_never_retried() {
     "#;
     let sent = "n0 sent it to n1 at 0.300 s, but the network dropped the message. It had not been \
          retransmitted by the final read at 0.900 s.";
-    let next = "n0's next message was `gossip` {\"value\":7} to n1 at 0.350 s.";
+    let next = "n0's next message to n1 was `gossip` {\"value\":7} at 0.350 s.";
     check(text, &format!("{sent} {next}"));
     let killed = text.replace("350 c0", "320 kill 0\n340 start 0\n350 c0");
     let kill = "The testbed killed n0 at 0.320 s.";
@@ -143,10 +143,10 @@ fn shows_what_a_node_sent_instead_of_the_value() {
     "#;
     let kept = "n0 received it at 0.300 s, but had not sent it to any node \
          by the final read at 0.900 s.";
-    let last = "last message was `gossip` {\"value\":5} to n1 at 0.100 s.";
+    let last = "last message to any node was `gossip` {\"value\":5} to n1 at 0.100 s.";
     check(text, &format!("{kept} n0's {last}"));
     let with_digest = text.to_owned() + r#"400 n0 n1 {"type":"digest","count":2}"#;
-    let next = "next message was `digest` {\"count\":2} to n1 at 0.400 s.";
+    let next = "next message to any node was `digest` {\"count\":2} to n1 at 0.400 s.";
     check(&with_digest, &format!("{kept} n0's {next}"));
 }
 
@@ -166,7 +166,7 @@ fn shows_the_payload_that_a_node_did_not_forward() {
         text,
         "n1 received it at 0.320 s in {\"value\":6,\"hops\":0}, but had not sent it to any node \
          by the final read at 0.900 s. n1's \
-         last message was `flood` {\"value\":5,\"hops\":0} to n2 at 0.120 s.",
+         last message to any node was `flood` {\"value\":5,\"hops\":0} to n2 at 0.120 s.",
     );
 }
 
@@ -183,10 +183,10 @@ fn names_the_node_that_did_not_forward_a_value_even_without_its_read() {
         900 c1 n1 read [[5,7]]
         900 c2 n2 read [[5,5],[7,7]]
     "#;
-    let next = "n1's next message was `gossip` {\"value\":7} to n2 at 0.420 s.";
+    let next = "n1's next message to any node was `gossip` {\"value\":7} to n2 at 0.420 s.";
     check(&(forwarded.clone() + rest), &format!("{kept} {next}"));
     let reads = "\n900 c0 n0 read [[5,6]]\n900 c1 n1 read ?\n900 c2 n2 read [[5,5]]";
-    let last = "n1's last message was `gossip` {\"value\":5} to n2 at 0.120 s.";
+    let last = "n1's last message to any node was `gossip` {\"value\":5} to n2 at 0.120 s.";
     check(&(forwarded + reads), &format!("{kept} {last}"));
 }
 
@@ -518,4 +518,18 @@ fn says_if_the_last_attempt_came_with_the_senders_last_input() {
     ] {
         conclusion(&run.replace(from, to)).assert_lacks(fact);
     }
+}
+
+#[test]
+fn a_line_logged_before_a_value_existed_is_not_about_it() {
+    in_scratch_dir(|dir| {
+        write_log(dir, "n0", "error 6\ngot 6\n", "0 101000\n8 300000\n");
+        let mut files = files(FIVE_THEN_SIX);
+        files.directory = dir.into();
+        let run = files.parse();
+
+        let trace = explain(&run, Some("6")).unwrap().text(&run);
+        trace.assert_contains("got 6");
+        trace.assert_lacks("error 6");
+    });
 }

@@ -17,11 +17,11 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::{Spread, conclude};
+use super::{Arrival, Spread, conclude};
 use crate::explain::causes::Explanation;
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
-use crate::recording::reader::{Completion, Message, Party, Recorded};
+use crate::recording::reader::{Completion, Message, Party, Passage, Recorded};
 use crate::support::words::{article, duration, join, plural, seconds};
 use crate::workloads::Mark;
 use crate::world::network::{DropReason, Timing};
@@ -47,9 +47,13 @@ pub(super) struct Hop {
 impl Hop {
     /// The hop of the run's `message`, if it went from one node to another and was dropped.
     pub(super) fn of_dropped(run: &Recorded<'_>, message: usize) -> Option<Hop> {
-        let (src, dest) = run.messages[message].link()?;
         let passage = run.messages[message].main_passage();
-        let (at, _) = passage.dropped?;
+        passage.dropped().and(Hop::new(run, message, passage))
+    }
+
+    fn new(run: &Recorded<'_>, message: usize, passage: &Passage) -> Option<Hop> {
+        let (src, dest) = run.messages[message].link()?;
+        let (at, _) = passage.end?;
         Some(Hop {
             src,
             at,
@@ -85,7 +89,7 @@ impl Spread<'_> {
         let mut sentences = vec![self.describe_request()];
 
         let describe_wait = |message| self.describe_wait(message);
-        sentences.extend(self.describe_deliveries(self.first_deliveries(), describe_wait));
+        sentences.extend(self.describe_deliveries(self.first_hops(), describe_wait));
         sentences.extend(self.describe_deliveries(self.redeliveries(), |_| " again".into()));
 
         sentences.extend(self.describe_drops(self.harmful_drops()));
@@ -95,13 +99,14 @@ impl Spread<'_> {
         sentences
     }
 
-    /// The messages whose arrival or drop [`Spread::describe_events`] covers, often several to a
-    /// sentence.
-    pub(super) fn described_messages(&self) -> impl Iterator<Item = usize> {
-        let drops = self.harmful_drops().map(|hop| hop.message);
-        self.first_deliveries()
+    /// The passages that [`Spread::describe_events`] covers, often several to a sentence, each as
+    /// its message and its timing.
+    pub(super) fn described_passages(&self) -> impl Iterator<Item = (usize, Timing)> {
+        self.first_hops()
             .chain(self.redeliveries())
-            .chain(drops)
+            .chain(self.harmful_drops())
+            .chain(self.find_last_delivery())
+            .map(|hop| (hop.message, hop.timing))
     }
 
     fn describe_request(&self) -> Sentence {
@@ -122,55 +127,49 @@ impl Spread<'_> {
         self.arrivals.values().filter_map(|each| each.message)
     }
 
-    /// The messages that brought the value back to a node which then passed it on. Unless the value
-    /// is missing anywhere, also those that restored it to nodes killed after receiving it.
-    fn redeliveries(&self) -> impl Iterator<Item = usize> {
+    fn first_hops(&self) -> impl Iterator<Item = Hop> {
+        self.arrivals.values().filter_map(|it| self.find_hop(*it))
+    }
+
+    /// The hops that brought the value back to a node which then passed it on. Unless the value is
+    /// missing anywhere, also those that restored it to nodes killed after receiving it.
+    fn redeliveries(&self) -> impl Iterator<Item = Hop> {
         let steps = self.first_deliveries().filter_map(|it| self.find_step(it));
         let returns = steps.filter(|step| step.source != self.arrivals[&step.src]);
-        let mut messages = BTreeSet::from_iter(returns.filter_map(|step| step.source.message));
+        let mut hops = BTreeSet::from_iter(returns.filter_map(|step| self.find_hop(step.source)));
 
         let arrivals = self.arrivals.iter().filter(|_| self.missing.is_empty());
-        messages.extend(arrivals.filter_map(|(&node, arrival)| {
+        hops.extend(arrivals.filter_map(|(&node, arrival)| {
             let killed = self.run.next_kill(node, arrival.at)?;
-            self.find_next_delivery(node, killed)
+            let all = self.carriers.iter().flat_map(|it| self.delivered_hops(*it));
+            let later = all.filter(|hop| hop.dest == node && hop.at > killed);
+            later.min_by_key(|hop| hop.at)
         }));
-        messages.into_iter()
+        hops.into_iter()
     }
 
-    /// The first message that delivered the value to `node` after `since`.
-    fn find_next_delivery(&self, node: usize, since: Mark) -> Option<usize> {
-        let later = self.carriers.iter().filter_map(|&index| {
-            let (dest, at) = self.run.messages[index].delivery()?;
-            (dest == node && at > since).then_some((at, index))
-        });
-        let (_, first) = later.min()?;
-        Some(first)
+    /// The hop that ended with this `arrival`, if the value came from a node.
+    fn find_hop(&self, arrival: Arrival) -> Option<Hop> {
+        self.delivered_hops(arrival.message?)
+            .find(|hop| hop.at == arrival.at)
     }
 
-    /// The hop of the run's `message`, if it went from one node to another and arrived.
-    fn find_delivered_hop(&self, message: usize) -> Option<Hop> {
-        let (src, dest) = self.run.messages[message].link()?;
-        let passage = self.run.messages[message].main_passage();
-        Some(Hop {
-            src,
-            at: passage.arrived?,
-            dest,
-            message,
-            timing: passage.timing,
-        })
+    /// A hop for each arrival of the run's `message`, if it went from one node to another.
+    fn delivered_hops(&self, message: usize) -> impl Iterator<Item = Hop> {
+        let passages = self.run.messages[message].passages().iter();
+        let arrived = passages.filter(|it| it.arrived().is_some());
+        arrived.filter_map(move |it| Hop::new(self.run, message, it))
     }
 
-    /// Describes the delivery of these messages. Nodes that got the value from the same sender at
+    /// Describes the arrival of these `hops`. Nodes that got the value from the same sender at
     /// about the same time share a sentence: "n1 and n2 receive it from n0". `remark` is given the
     /// sentence's first message, and returns a suffix such as " (attempt 2)".
     fn describe_deliveries(
         &self,
-        messages: impl Iterator<Item = usize>,
+        hops: impl Iterator<Item = Hop>,
         remark: impl Fn(usize) -> String,
     ) -> Vec<Sentence> {
-        let mut hops: Vec<Hop> = messages
-            .filter_map(|index| self.find_delivered_hop(index))
-            .collect();
+        let mut hops: Vec<Hop> = hops.collect();
         // Hops sort by sender and then by time, so those that share a sentence become adjacent.
         hops.sort();
 
@@ -187,11 +186,25 @@ impl Spread<'_> {
             let receive = self.run.subject(&receivers, ["receives", "receive"]);
             let sender = self.name(first.src);
             let what = first.timing.describe(&format!("it from {sender}"));
-            let words = format!("{receive} {what}{}", remark(first.message));
+            let queued = self.describe_queueing(first.message, first.dest, first.at);
+            let words = format!("{receive} {what}{}{queued}", remark(first.message));
             let sentence = Sentence::at_nodes(first.at.time, &receivers, LaneMark::Received, words);
             sentences.push(sentence.with_message(first.src, first.message));
         }
         sentences
+    }
+
+    /// A remark on a late message or a copy that had to wait until it reached `dest` `at` that point.
+    pub(super) fn describe_queueing(&self, index: usize, dest: usize, at: Mark) -> &'static str {
+        let message = &self.run.messages[index];
+        let is_late = |it: &&Passage| it.arrived() == Some(at) && it.timing != Timing::OnTime;
+        let late = message.passages().iter().find(is_late);
+        match late.and_then(|it| it.wire) {
+            Some(wire) if self.run.was_queued(dest, message.sent.time + wire, at) => {
+                " (queued while it was down)"
+            }
+            _ => "",
+        }
     }
 
     /// Says why a message did not deliver the value sooner; empty if no delay is known.
@@ -280,7 +293,7 @@ impl Spread<'_> {
 
     /// Why a message was dropped, or `None` if it was not.
     pub(super) fn find_drop(&self, message: &Message<'_>) -> Option<DropCause> {
-        let (at, reason) = message.dropped?;
+        let (at, reason) = message.dropped()?;
         Some(self.explain_drop(message.dest, at, reason))
     }
 
@@ -324,26 +337,29 @@ impl Spread<'_> {
         }
     }
 
-    /// Describes the last delivery of the value to a node whose final read still missed it.
-    fn describe_last_delivery(&self) -> Option<Sentence> {
+    /// The last delivery of the value to a node whose final read still missed it.
+    fn find_last_delivery(&self) -> Option<Hop> {
         let is_ignored = |hop: &Hop| {
             self.missing.contains(&hop.dest) && hop.at < self.last_reads[&hop.dest].begun
         };
         // A node's first delivery already has a sentence.
         let is_first = |hop: &Hop| self.arrived_at(hop.dest) == Some(hop.at);
-        let last = self
-            .mentions
+        self.mentions
             .iter()
-            .filter_map(|&index| self.find_delivered_hop(index))
+            .flat_map(|&index| self.delivered_hops(index))
             .filter(|hop| is_ignored(hop) && !is_first(hop))
-            .max_by_key(|hop| (hop.at, hop.src, hop.dest, hop.message))?;
+            .max_by_key(|hop| hop.at)
+    }
 
+    fn describe_last_delivery(&self) -> Option<Sentence> {
+        let last = self.find_last_delivery()?;
         let (from, to) = (self.name(last.src), self.name(last.dest));
         let kind = self.run.messages[last.message].kind();
         let article = article(kind);
         let what = format!("it from {from} in {article} `{kind}`");
         let what = last.timing.describe(&what);
-        let words = format!("{to} receives {what} (last delivery)");
+        let queued = self.describe_queueing(last.message, last.dest, last.at);
+        let words = format!("{to} receives {what}{queued} (last delivery)");
         let sentence = Sentence::at_nodes(last.at.time, &[last.dest], LaneMark::Received, words);
         Some(sentence.with_message(last.src, last.message))
     }
@@ -356,7 +372,7 @@ impl Spread<'_> {
         };
         let last_blocked = self
             .messages(&self.carriers)
-            .filter(|each| matches!(each.dropped, Some((_, DropReason::Partition))))
+            .filter(|each| matches!(each.dropped(), Some((_, DropReason::Partition))))
             .filter(|each| is_for_missing_node(each))
             .last()?;
 

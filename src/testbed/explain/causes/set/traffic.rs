@@ -10,8 +10,8 @@ use crate::workloads::Mark;
 pub struct Traffic<'a> {
     /// By sending and receiving node, in send order. `None` stands for any node.
     sent: BTreeMap<(usize, Option<usize>), Vec<&'a Message<'a>>>,
-    /// By receiving node, in order of arrival.
-    delivered: BTreeMap<usize, Vec<&'a Message<'a>>>,
+    /// By receiving node, in order of arrival, including copies.
+    delivered: BTreeMap<usize, Vec<(Mark, &'a Message<'a>)>>,
 }
 
 impl<'a> Traffic<'a> {
@@ -24,13 +24,17 @@ impl<'a> Traffic<'a> {
                     traffic.sent.entry(key).or_default().push(message);
                 }
             }
-            if let Some((node, _)) = message.delivery() {
-                traffic.delivered.entry(node).or_default().push(message);
+            for (node, at) in message.deliveries() {
+                traffic
+                    .delivered
+                    .entry(node)
+                    .or_default()
+                    .push((at, message));
             }
         }
 
         for messages in traffic.delivered.values_mut() {
-            messages.sort_by_key(|message| message.arrived);
+            messages.sort_by_key(|(at, _)| *at);
         }
         traffic
     }
@@ -47,19 +51,8 @@ impl<'a> Traffic<'a> {
     }
 
     /// What reached `node` before `end`, in order of arrival.
-    pub fn delivered_before(&self, node: usize, end: Mark) -> &[&'a Message<'a>] {
+    pub fn delivered_before(&self, node: usize, end: Mark) -> &[(Mark, &'a Message<'a>)] {
         let delivered = self.delivered.get(&node).map_or(&[][..], Vec::as_slice);
-        &delivered[..delivered.partition_point(|message| message.arrived < Some(end))]
-    }
-
-    /// The newest message that reached `node` after `start` and before `end`.
-    pub fn newest_delivered(&self, node: usize, start: Mark, end: Mark) -> Option<&'a Message<'a>> {
-        let delivered = self.delivered.get(&node)?;
-        let first = delivered.partition_point(|message| message.arrived <= Some(start));
-        delivered[first..]
-            .iter()
-            .copied()
-            .take_while(|message| message.arrived < Some(end))
-            .max_by_key(|message| message.sent)
+        &delivered[..delivered.partition_point(|(at, _)| *at < end)]
     }
 }

@@ -125,36 +125,36 @@ fn quote(message: &Message<'_>) -> String {
 impl Spread<'_> {
     /// Adds rows about these `messages` to the value's `trace`, as far as it lacks them.
     fn add_other_messages(&self, trace: &mut Explanation, messages: impl Iterator<Item = usize>) {
-        let mut shown: BTreeSet<usize> = self.described_messages().collect();
-        shown.extend(trace.sentences.iter().filter_map(|row| row.message));
-
+        let shown = BTreeSet::from_iter(self.described_passages());
         let copies = self.find_copies();
         let mut rows = Vec::new();
         let mut omitted = Vec::new();
         let mut late_arrivals = BTreeSet::new();
         for index in messages {
             let message = &self.run.messages[index];
-            let is_shown = shown.contains(&index);
+            let is_shown = |passage: &Passage| shown.contains(&(index, passage.timing));
             let is_taken = message.fault().is_some();
             if rows.len() < MAX_ROWS || is_taken {
                 let retransmission = self.describe_retransmission(index, &copies);
-                // A message that never ends has a row only for its sending.
-                let has_ended = message.arrived.is_some() || message.dropped.is_some();
-                let needs_fate = !is_shown && (has_ended || retransmission.is_none());
-
+                let has_sending_row = retransmission.is_some();
                 rows.extend(retransmission);
-                for passage in message.passages() {
-                    if needs_fate || passage.timing != message.main_passage().timing {
+
+                for passage in message.passages().iter().filter(|it| !is_shown(it)) {
+                    // A message that never ends has a row only for its sending.
+                    if passage.end.is_some() || passage.timing.is_copy() || !has_sending_row {
                         rows.extend(self.describe_fate(index, passage, &copies));
                     }
                 }
-            } else if !is_shown {
+            } else if !is_shown(message.main_passage()) {
                 omitted.push(index);
             }
 
             if is_taken {
-                let late = message.passages().filter(|it| it.timing != Timing::OnTime);
-                late_arrivals.extend(late.filter_map(|it| Some(it.arrived?.time)));
+                let late = message
+                    .passages()
+                    .iter()
+                    .filter(|it| it.timing != Timing::OnTime);
+                late_arrivals.extend(late.filter_map(|it| Some(it.arrived()?.time)));
 
                 // In a large cluster, only some nodes get a lane.
                 trace
@@ -200,7 +200,7 @@ impl Spread<'_> {
         if !companions.is_empty() {
             words += &format!(", with {}", list(companions));
         }
-        if message.dropped.is_some() {
+        if message.dropped().is_some() {
             words += "; it is dropped";
         }
 
@@ -220,7 +220,7 @@ impl Spread<'_> {
     }
 
     /// Describes what became of a `passage` that was not the first to deliver the value.
-    fn describe_fate(&self, index: usize, passage: Passage, copies: &[usize]) -> Option<Sentence> {
+    fn describe_fate(&self, index: usize, passage: &Passage, copies: &[usize]) -> Option<Sentence> {
         let message = &self.run.messages[index];
         let (src, dest) = message.link()?;
         let (from, to, body) = (self.name(src), self.name(dest), quote(message));
@@ -228,13 +228,13 @@ impl Spread<'_> {
 
         let timing = passage.timing;
         let named = timing.describe(&format!("{from}'s {body} to {to}"));
-        if let Some((at, why)) = passage.dropped {
+        if let Some((at, why)) = passage.dropped() {
             let reason = self.explain_drop(message.dest, at, why).reason();
             let words = format!("{reason} {named}");
             return Some(row(at.time, LaneMark::Dropped, words).with_message(src, index));
         }
 
-        let Some(at) = passage.arrived else {
+        let Some(at) = passage.arrived() else {
             let words = match timing {
                 Timing::OnTime => {
                     format!("{from} sends {to} {body}, which has not arrived by the end")
@@ -254,12 +254,8 @@ impl Spread<'_> {
         } else {
             format!("it from {from} again")
         };
-        let mut words = format!("{to} receives {}", timing.describe(&what));
-
-        let was_queued = |wire| self.run.was_queued(dest, message.sent.time + wire, at);
-        if timing != Timing::OnTime && passage.wire.is_some_and(was_queued) {
-            words += " (queued while it was down)";
-        }
+        let queued = self.describe_queueing(index, dest, at);
+        let words = format!("{to} receives {}{queued}", timing.describe(&what));
         Some(row(at.time, LaneMark::Received, words).with_message(src, index))
     }
 

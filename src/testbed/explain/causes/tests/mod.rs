@@ -11,6 +11,8 @@
 //! 150 cut    200 heal    300 kill 1    400 start 1
 //! ```
 
+mod arrivals;
+mod evidence;
 mod input;
 pub mod sample;
 

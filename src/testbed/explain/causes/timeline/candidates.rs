@@ -72,6 +72,7 @@ pub fn find_candidates<'a>(
     let messages = &exchanges.run.messages;
     let nodes: Vec<Party> = focus.nodes().map(Party::Node).collect();
     let owners = find_owners(exchanges, focus);
+    let (start, end) = (messages[first].sent, messages[last].sent);
 
     let nearby = (first..last).filter(|&index| {
         let message = &messages[index];
@@ -80,11 +81,15 @@ pub fn find_candidates<'a>(
         // A call ends with its reply, or with the call itself if it has none. To have affected the
         // message `last`, that ending must have been dropped, or have arrived before `last` left.
         let ending = &messages[exchanges.reply(index).unwrap_or(index)];
-        let is_in_time =
-            ending.dropped.is_some() || ending.arrived.is_some_and(|at| at < messages[last].sent);
+        let is_in_time = ending.dropped().is_some() || ending.arrivals().any(|at| at < end);
         is_call && involves_focus && is_in_time
     });
-    let mut indices: BTreeSet<usize> = drop_middle(nearby.collect()).into_iter().collect();
+    // A peer's older message may reach the node that exposes the problem only now.
+    let older = exchanges
+        .arriving_between(start, end)
+        .filter(|&it| messages[it].link().is_some() && nodes.last() == Some(&messages[it].dest))
+        .map(|index| exchanges.request(index).unwrap_or(index));
+    let mut indices = BTreeSet::from_iter(drop_middle(older.chain(nearby).collect()));
     indices.extend(owners.keys());
 
     let mut candidates: Vec<Candidate<'a>> = indices
@@ -95,10 +100,12 @@ pub fn find_candidates<'a>(
         })
         .collect();
 
-    // Similar messages, such as one node's retries of a `cas`, have the same `kind`. The last of
-    // them gets a bonus, because it has the newest state or is the attempt that decided the result.
+    // Similar messages, such as one node's retries of a `cas`, have the same `kind`. The last to
+    // arrive gets a bonus, because it had the last word or is the attempt that decided the result.
+    let mut by_arrival = Vec::from_iter(&mut candidates);
+    by_arrival.sort_by_key(|it| messages[it.index].last_arrival_before(end));
     let mut seen = BTreeSet::new();
-    for candidate in candidates.iter_mut().rev() {
+    for candidate in by_arrival.into_iter().rev() {
         let is_last = seen.insert(candidate.kind);
         if is_last {
             candidate.score += LAST_OF_KIND_BONUS;
@@ -136,7 +143,7 @@ fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeMap<usize, 
 /// replied, or else its next message to the caller.
 fn find_reactions(exchanges: &Exchanges<'_>, operation: &Operation<'_>, call: usize) -> Vec<usize> {
     let messages = &exchanges.run.messages;
-    let Some((peer, arrived)) = messages[call].delivery() else {
+    let Some((peer, arrived)) = messages[call].deliveries().min() else {
         return Vec::new();
     };
     let is_later_call =
@@ -219,7 +226,7 @@ impl Clues {
             has_key: contains(&body, &focus.keys),
             informs_focus: nodes.contains(&informed),
             informs_last_node: nodes.last() == Some(&informed) || is_answered_call_from_last_node,
-            is_dropped: message.dropped.is_some(),
+            is_dropped: message.dropped().is_some(),
             is_rejected: exchanges.error(index).is_some(),
         })
     }

@@ -12,6 +12,7 @@ use super::body::clip;
 use super::ledger::Ledger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded};
 use crate::support::words::{join, list};
+use crate::workloads::Mark;
 use crate::world::services::NAMES;
 
 /// The maximum number of message types to name in a sentence.
@@ -23,6 +24,8 @@ pub struct Exchanges<'a> {
     pub run: &'a Recorded<'a>,
     /// Maps each request to its reply, and vice versa.
     partners: Vec<Option<u32>>,
+    /// The longest that any message or copy took to arrive.
+    longest_transit: Duration,
     totals: OnceCell<Vec<String>>,
     ledger: OnceCell<Ledger>,
 }
@@ -60,14 +63,18 @@ impl<'a> Exchanges<'a> {
                 if let Some((_, &call)) = calls_without_id.range(arrived_earlier).next_back() {
                     pair(call, index);
                 }
-            } else if matches!(dest, Party::Service(_)) && message.arrived.is_some() {
-                calls_without_id.insert((src, dest, message.arrived), index);
+            } else if matches!(dest, Party::Service(_)) {
+                calls_without_id
+                    .extend(message.arrivals().map(|at| ((src, dest, Some(at)), index)));
             }
         }
 
+        let transit = |it: &Message<'_>| Some(it.arrivals().max()?.time - it.sent.time);
+        let longest_transit = run.messages.iter().filter_map(transit).max();
         Exchanges {
             run,
             partners,
+            longest_transit: longest_transit.unwrap_or_default(),
             totals: OnceCell::new(),
             ledger: OnceCell::new(),
         }
@@ -88,6 +95,26 @@ impl<'a> Exchanges<'a> {
         let messages = &self.run.messages;
         messages.partition_point(|message| message.sent.time < start)
             ..messages.partition_point(|message| message.sent.time <= end)
+    }
+
+    /// The messages that were sent before `start`, and arrived between then and `end`.
+    pub fn arriving_between(&self, start: Mark, end: Mark) -> impl Iterator<Item = usize> {
+        let messages = &self.run.messages;
+        let oldest =
+            messages.partition_point(|it| it.sent.time + self.longest_transit < start.time);
+        (oldest..messages.partition_point(|it| it.sent < start))
+            .filter(move |&index| messages[index].last_arrival_before(end) > Some(start))
+    }
+
+    /// Of these `calls`, the one whose reply was the last to arrive before `end`.
+    pub fn find_last_answered(
+        &self,
+        calls: impl Iterator<Item = usize>,
+        end: Mark,
+    ) -> Option<usize> {
+        let arrival = |call| self.run.messages[self.reply(call)?].last_arrival_before(end);
+        let (_, last) = calls.filter_map(|it| Some((arrival(it)?, it))).max()?;
+        Some(last)
     }
 
     /// The client's request, and the node's reply or whatever else it sent the client meanwhile.

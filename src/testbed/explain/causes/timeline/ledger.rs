@@ -142,7 +142,7 @@ impl Register {
     fn record_read(&mut self, reply: &Message<'_>) {
         let reads = self.read.entry(reply.dest).or_default();
         reads.drain(..reads.len().saturating_sub(MAX_SEARCHED));
-        reads.push((field(&reply.body.load(), "value"), reply.arrived));
+        reads.push((field(&reply.body.load(), "value"), reply.first_arrival()));
     }
 
     /// Stores the `value` that `node` wrote with this `call`, which got this `reply`.

@@ -53,7 +53,7 @@ pub fn describe_message(
 
     // In a diagram, the row puts a mark in its sender's lane, or in its receiver's if the sender is
     // not a node. Every message that was not dropped gets the same mark as a client's request.
-    let mark = if message.dropped.is_some() {
+    let mark = if message.dropped().is_some() {
         LaneMark::Dropped
     } else {
         LaneMark::Client
@@ -178,7 +178,7 @@ fn add_delivery_notes(
         let (kind, at) = (body::clip(reply.kind()), seconds(reply.sent.time));
         // If a call for a key in focus already has a note, omit its reply to keep the row short.
         let is_annotated = !notes.is_empty() && has_key_in_focus();
-        if reply.dropped.is_some() {
+        if reply.dropped().is_some() {
             notes.push(format!("{kind} at {at}, DROPPED"));
         } else if let Some(MessageFault::Delay(_)) = reply.fault() {
             notes.push(format!("{kind} at {at}, delayed"));
@@ -198,19 +198,19 @@ fn add_delivery_notes(
 }
 
 /// A note for a `passage` of message `index` if it was dropped, slow or never delivered.
-fn describe_transit(exchanges: &Exchanges<'_>, index: usize, passage: Passage) -> Option<String> {
+fn describe_transit(exchanges: &Exchanges<'_>, index: usize, passage: &Passage) -> Option<String> {
     let message = &exchanges.run.messages[index];
-    if let Some((_, reason)) = passage.dropped {
+    if let Some((_, reason)) = passage.dropped() {
         return Some(format!("DROPPED: {}", reason.name()));
     }
 
     // A service replies at once, so its reply shows when a call arrived.
     let is_served = matches!(message.dest, Party::Service(_)) && exchanges.reply(index).is_some();
-    if is_served || !message.is_between_servers() {
+    if (is_served && !passage.timing.is_copy()) || !message.is_between_servers() {
         return None;
     }
 
-    let Some(arrived) = passage.arrived else {
+    let Some(arrived) = passage.arrived() else {
         return Some("still in flight when the run ended".into());
     };
     let is_slow =
@@ -256,7 +256,7 @@ pub fn describe_faults(
 
     let drops: Vec<_> = messages()
         .flat_map(Message::passages)
-        .filter_map(|passage| passage.dropped)
+        .filter_map(Passage::dropped)
         .collect();
     for &Partition { start, end } in &run.partitions {
         let is_during = |at: Instant| start <= at && end.is_none_or(|end| at <= end);

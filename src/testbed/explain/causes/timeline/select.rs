@@ -1,9 +1,12 @@
 //! Picks the messages to show in a timeline.
 //!
 //! The operations' own requests and replies come first, with their *sources*: the nodes' calls to
-//! key-value services that produced their results. The remaining rows go to the messages that
-//! [score](super::candidates) highest. Each additional message of the same kind scores lower.
+//! key-value services that produced their results. Next come their other calls that failed or were
+//! stale. The remaining rows go to the messages that [score](super::candidates) highest. Each
+//! additional message of the same kind scores lower.
 
+use std::cell::LazyCell;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -63,6 +66,12 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Selection {
         selection.add(rows_for(exchanges, focus, call));
     }
 
+    for operation in focus.operations.iter().rev() {
+        for call in find_failed_or_stale(exchanges, focus, operation) {
+            selection.add(rows_for(exchanges, focus, call));
+        }
+    }
+
     // Fill any remaining rows with other traffic from the same period.
     if let (Some(&first), Some(&last)) = (selection.required.first(), selection.required.last()) {
         let candidates = find_candidates(exchanges, focus, first, last);
@@ -106,16 +115,17 @@ fn find_required(
     required
 }
 
-/// An operation's calls that were answered before its node replied, newest first.
+/// An operation's calls whose replies reached its node before it replied, newest first.
 fn find_answered_calls(exchanges: &Exchanges<'_>, operation: &Operation<'_>) -> Vec<ServiceCall> {
     let [_, response] = exchanges.of_operation(operation);
+    let messages = &exchanges.run.messages;
+    let end = response.map(|response| messages[response].sent);
+    let is_in_time = |reply: &usize| messages[*reply].arrivals().any(|at| Some(at) < end);
     drop_middle(exchanges.sent_during(operation, Duration::ZERO))
         .into_iter()
         .rev()
         .filter_map(|request| {
-            let reply = exchanges
-                .reply(request)
-                .filter(|reply| Some(*reply) < response)?;
+            let reply = exchanges.reply(request).filter(is_in_time)?;
             let key = key_of(exchanges.run, request)?;
             Some(ServiceCall {
                 request,
@@ -132,45 +142,84 @@ fn find_sources(
     focus: &Focus<'_>,
     operation: &Operation<'_>,
 ) -> Vec<usize> {
-    let messages = &exchanges.run.messages;
-    // The service calls that the node completed before it replied to the client, newest first.
-    let mut calls = find_answered_calls(exchanges, operation);
-    let has_key = |call: &ServiceCall| !focus.excludes(&call.key);
-    let is_read = |call: &ServiceCall| messages[call.request].kind() == "read";
-    let has_value = |call: &ServiceCall| call.has_value_in_focus(exchanges, focus);
-
-    // An operation that changes data has one source. Prefer a `write` or `cas` call to a `read`,
-    // even if it went to the wrong key. Then prefer a key and a value in focus, and the latest.
-    if !READ_OPERATIONS.contains(&operation.kind.as_str()) {
-        let best = calls
-            .iter()
-            .max_by_key(|call| (!is_read(call), has_key(call), has_value(call), call.request));
-        return Vec::from_iter(best.map(|call| call.request));
+    if let Some(update) = find_update(exchanges, focus, operation) {
+        return vec![update.request];
     }
 
     // The operation only reads, so its result comes from the node's last `read` call for each key.
     // If there are no `read` calls, the node may be reading with a `cas`, so all calls count.
-    calls.retain(has_key);
-    let has_reads = calls.iter().any(is_read);
-    let mut seen_keys = BTreeSet::new();
-    let mut sources = Vec::new();
-    for call in calls.iter().filter(|call| is_read(call) || !has_reads) {
-        let is_newest = seen_keys.insert(&call.key);
-        if is_newest {
-            sources.push(call);
-        }
+    let is_read = |call: &ServiceCall| exchanges.run.messages[call.request].kind() == "read";
+    let mut calls = find_answered_calls(exchanges, operation);
+    calls.retain(|call| !focus.excludes(&call.key));
+    if calls.iter().any(is_read) {
+        calls.retain(is_read);
     }
 
-    // A stale reply is the likeliest reason for a wrong result, so those come first.
-    sources.sort_by_cached_key(|call| (!messages[call.reply].is_stale, !has_value(call)));
     // Without a key in focus, the result may combine several keys, as a counter's sum does.
     let limit = if focus.keys.is_empty() {
         MAX_SOURCES
     } else {
         1
     };
-    sources.truncate(limit);
-    sources.iter().map(|call| call.request).collect()
+    pick_calls(exchanges, focus, calls, limit)
+}
+
+/// The one source of an operation that changes data. A `write` or `cas` call is preferred to a
+/// `read`, even if it went to the wrong key. Then come a key and a value in focus, and the latest.
+fn find_update(
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    operation: &Operation<'_>,
+) -> Option<ServiceCall> {
+    if READ_OPERATIONS.contains(&operation.kind.as_str()) {
+        return None;
+    }
+    let calls = find_answered_calls(exchanges, operation).into_iter();
+    calls.max_by_key(|call| {
+        let is_write = exchanges.run.messages[call.request].kind() != "read";
+        let has_key = !focus.excludes(&call.key);
+        let has_value = call.has_value_in_focus(exchanges, focus);
+        (is_write, has_key, has_value, call.request)
+    })
+}
+
+/// The requests of an operation's service calls that failed or were stale, most informative first.
+fn find_failed_or_stale(
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    operation: &Operation<'_>,
+) -> Vec<usize> {
+    let mut calls = find_answered_calls(exchanges, operation);
+    calls.retain(|call| {
+        let reply = &exchanges.run.messages[call.reply];
+        (reply.is_stale || reply.kind() == "error") && !focus.excludes(&call.key)
+    });
+    pick_calls(exchanges, focus, calls, MAX_SOURCES)
+}
+
+/// The requests of up to `limit` of these `calls`, of which only the first for each key counts.
+///
+/// A stale reply is the likeliest reason for a wrong result. Then come an error for a key that an
+/// operation in focus updated, a value in focus, and any other error.
+fn pick_calls(
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    mut calls: Vec<ServiceCall>,
+    limit: usize,
+) -> Vec<usize> {
+    let mut seen_keys = BTreeSet::new();
+    calls.retain(|call| seen_keys.insert(call.key.clone()));
+
+    let find_key = |it: &&Operation<'_>| Some(find_update(exchanges, focus, it)?.key);
+    let updated = LazyCell::new(|| Vec::from_iter(focus.operations.iter().filter_map(find_key)));
+    calls.sort_by_cached_key(|call| {
+        let reply = &exchanges.run.messages[call.reply];
+        let has_failed = reply.kind() == "error";
+        let has_missed_update = has_failed && updated.contains(&call.key);
+        let has_value = call.has_value_in_focus(exchanges, focus);
+        Reverse((reply.is_stale, has_missed_update, has_value, has_failed))
+    });
+    calls.iter().take(limit).map(|call| call.request).collect()
 }
 
 impl ServiceCall {

@@ -18,7 +18,7 @@ use crate::explain::causes::replay::find_operation;
 use crate::explain::causes::timeline::{Exchanges, Focus, Key, key_of};
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, content};
 use crate::support::words::{duration, join};
-use crate::workloads::{Contradiction, Problems};
+use crate::workloads::{Contradiction, Mark, Problems};
 
 /// The maximum number of nodes whose sums are listed.
 const MAX_NODES: usize = 6;
@@ -51,6 +51,14 @@ fn number_in(message: &Message<'_>) -> Option<i64> {
     body.get("to").or(body.get("value"))?.as_int()
 }
 
+/// Whether a service call only told its node a number. That includes a `cas` from a number to
+/// itself which `seq-kv` accepted against an old state.
+fn is_lookup(exchanges: &Exchanges<'_>, call: usize) -> bool {
+    let messages = &exchanges.run.messages;
+    let reply = exchanges.reply(call).map(|reply| &messages[reply]);
+    messages[call].kind() == "read" || reply.is_some_and(|it| it.is_stale && it.kind() == "cas_ok")
+}
+
 /// The increments that were open during each service call, by the call's index.
 type Owners<'a> = BTreeMap<usize, Vec<&'a Operation<'a>>>;
 
@@ -81,7 +89,7 @@ struct BadUpdate<'a> {
 /// The stale replies that went into a sum.
 #[derive(Default)]
 struct StaleReads {
-    /// For each of them, the write that it missed, the read call and the reply.
+    /// For each of them, the write that it missed, the call and the reply.
     messages: Vec<usize>,
     /// How far behind their numbers were in total.
     lag: i64,
@@ -106,7 +114,7 @@ fn find_bad_call<'a>(
     let mut stored: Option<(i64, usize)> = None;
 
     for (position, &call) in calls.iter().enumerate() {
-        if messages[call].kind() == "read" {
+        if is_lookup(exchanges, call) {
             continue;
         }
         let add = find_sole_owner(owners, call);
@@ -115,7 +123,7 @@ fn find_bad_call<'a>(
             call,
             add,
             previous_write,
-            last_read: find_last_read(messages, &calls[..position], messages[call].src),
+            last_read: find_last_read(exchanges, &calls[..position], &messages[call]),
         };
 
         // A failed update loses its increment, unless the node retried before it replied to the
@@ -176,12 +184,15 @@ fn find_sole_owner<'a>(owners: &Owners<'a>, call: usize) -> Option<&'a Operation
     (add.outcome == Completion::Ok && delta(add) != 0).then_some(add)
 }
 
-/// The last of `calls` that is a read by `node`.
-fn find_last_read(messages: &[Message<'_>], calls: &[usize], node: Party) -> Option<usize> {
-    calls
-        .iter()
-        .copied()
-        .rfind(|&call| messages[call].kind() == "read" && messages[call].src == node)
+/// The read among `calls` whose reply was the last that a node got before it sent this `update`.
+fn find_last_read(
+    exchanges: &Exchanges<'_>,
+    calls: &[usize],
+    update: &Message<'_>,
+) -> Option<usize> {
+    let messages = &exchanges.run.messages;
+    let is_own_read = |&it: &usize| messages[it].kind() == "read" && messages[it].src == update.src;
+    exchanges.find_last_answered(calls.iter().copied().filter(is_own_read), update.sent)
 }
 
 impl BadUpdate<'_> {
@@ -253,7 +264,7 @@ impl<'a> Increments<'a> {
     fn find_keys(&self, exchanges: &Exchanges<'a>, read: &Operation<'_>) -> Vec<Key> {
         let messages = &self.run.messages;
         let during = exchanges.sent_during(read, Duration::ZERO).into_iter();
-        let is_read = |call: &usize| messages[*call].kind() == "read";
+        let is_read = |call: &usize| is_lookup(exchanges, *call);
         let keys: BTreeSet<Key> = during
             .filter(is_read)
             .filter_map(|call| key_of(self.run, call))
@@ -271,7 +282,7 @@ impl<'a> Increments<'a> {
     }
 
     /// Finds the stale replies that went into the sum that a client's `read` returned, by checking
-    /// the node's last `read` call for each of the `keys`. Returns the messages that show them, and
+    /// the node's last lookup of each of the `keys`. Returns the messages that show them, and
     /// their total *lag*: if a key held 7 but the service returned 5, that reply's lag is 2.
     fn find_stale_reads(
         &self,
@@ -282,24 +293,20 @@ impl<'a> Increments<'a> {
         let messages = &self.run.messages;
         let ledger = exchanges.ledger();
         let number = |index: usize| number_in(&messages[index]).unwrap_or(0);
-        // A reply can only have gone into the sum if it reached the node before the read ended.
-        let is_in_time = |reply: usize| {
-            let delivery = messages[reply].delivery();
-            delivery.is_some_and(|(node, at)| Some(node) == read.node && Some(at) < read.ended)
-        };
+        let is_own = |call: &usize| Some(messages[*call].src) == read.node.map(Party::Node);
 
         let mut stale = StaleReads::default();
         for calls in keys.iter().filter_map(|key| ledger.calls.get(key)) {
-            let last_read = calls
-                .iter()
-                .filter(|&&call| messages[call].kind() == "read")
-                .filter_map(|&call| Some((call, exchanges.reply(call)?)))
-                .rfind(|&(_, reply)| is_in_time(reply));
-            if let Some((call, reply)) = last_read
+            let own = calls.iter().copied().filter(is_own);
+            let reads = own.filter(|&call| is_lookup(exchanges, call));
+            if let Some(end) = read.ended
+                && let Some(call) = exchanges.find_last_answered(reads, end)
+                && let Some(reply) = exchanges.reply(call)
                 && let Some(missed_write) = ledger.stale.get(&reply).and_then(|note| note.write)
             {
                 stale.messages.extend([missed_write, call, reply]);
-                let lag = number(missed_write).saturating_sub(number(reply));
+                let seen = number_in(&messages[reply]).unwrap_or_else(|| number(call));
+                let lag = number(missed_write).saturating_sub(seen);
                 stale.lag = stale.lag.saturating_add(lag);
             }
         }
@@ -377,19 +384,17 @@ impl<'a> Increments<'a> {
 
     /// The last message with any content that each peer delivered to a read's node before the read,
     /// newest first, for up to [`MAX_PEERS`] peers.
-    fn find_last_deliveries(&self, read: &Operation<'_>) -> Vec<usize> {
+    fn find_last_deliveries(&self, node: usize, read: &Operation<'_>) -> Vec<(Mark, &Message<'a>)> {
         let mut deliveries = Vec::new();
         let mut peers = BTreeSet::new();
-        for (index, message) in self.run.messages.iter().enumerate().rev() {
-            let Some((peer, dest)) = message.link() else {
+        for (at, message) in self.run.list_arrivals(Party::Node(node)).into_iter().rev() {
+            let Some((peer, _)) = message.link() else {
                 continue;
             };
-            let has_arrived =
-                Some(dest) == read.node && message.arrived.is_some_and(|at| at < read.begun);
             let has_content = || content(&message.body.load()).next().is_some();
-            if has_arrived && !peers.contains(&peer) && has_content() {
+            if at < read.begun && !peers.contains(&peer) && has_content() {
                 peers.insert(peer);
-                deliveries.push(index);
+                deliveries.push((at, message));
             }
             if deliveries.len() == MAX_PEERS {
                 break;
@@ -399,15 +404,15 @@ impl<'a> Increments<'a> {
     }
 
     /// Adds the last messages that the node got from peers before its wrong read, with round trips.
-    fn add_last_deliveries(&self, focus: &mut Focus<'a>, exchanges: &Exchanges<'a>) {
+    fn add_last_deliveries(&self, focus: &mut Focus<'a>, node: usize, exchanges: &Exchanges<'a>) {
         let Some(&read) = focus.operations.last() else {
             return;
         };
         let messages = &self.run.messages;
-        for index in self.find_last_deliveries(read) {
-            let message = &messages[index];
+        for (arrived, message) in self.find_last_deliveries(node, read) {
+            let index = self.run.index_of(message);
             focus.messages.push(index);
-            if let (Some(request), Some(arrived)) = (exchanges.request(index), message.arrived) {
+            if let Some(request) = exchanges.request(index) {
                 focus.messages.push(request);
                 focus.facts.push(format!(
                     "{}'s last reply reached {} {} after the request.",
@@ -465,7 +470,7 @@ impl<'a> Increments<'a> {
 
         // No call is to blame. Show the last messages that the node received from its peers, and
         // the increment after which its sums became wrong.
-        self.add_last_deliveries(focus, exchanges);
+        self.add_last_deliveries(focus, node, exchanges);
         if !focus.is_too_high
             && let Some(add) = self.find_divergence(node)
         {

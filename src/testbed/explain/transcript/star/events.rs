@@ -103,7 +103,7 @@ impl Delta {
             extras: extras.collect(),
             sent: message.sent,
             fault: message.fault(),
-            passages: message.passages().collect(),
+            passages: message.passages().to_vec(),
         })
     }
 
@@ -120,14 +120,14 @@ impl Delta {
         latency: Duration,
     ) -> Option<Mark> {
         let due = self.sent.time + latency + passage.timing.extra_delay();
-        if passage.dropped.is_some() || due > find_end(run) {
+        if passage.dropped().is_some() || due > find_end(run) {
             return None;
         }
 
         let outage = run.outages[self.dest].iter().find(|outage| {
             outage.start.time < due + ONE_INSTANT
                 && outage.end.is_none_or(|end| due < end.time)
-                && passage.arrived.is_none_or(|at| outage.start < at)
+                && passage.arrived().is_none_or(|at| outage.start < at)
         })?;
         Some(Mark {
             index: self.sent.index.max(outage.start.index),
@@ -190,11 +190,12 @@ fn find_receipt(story: &Story, run: &Recorded<'_>, node: usize, sent: Mark, repl
         (src, _) if src == node => Some(message.sent),
         (_, dest) if dest == node => {
             let on_time = message.sent.time + story.latency;
-            let is_later = |it: &Passage| on_time + it.timing.extra_delay() >= sent.time;
+            let is_later = |it: &&Passage| on_time + it.timing.extra_delay() >= sent.time;
             message
                 .passages()
+                .iter()
                 .filter(is_later)
-                .find_map(|it| it.arrived)
+                .find_map(Passage::arrived)
         }
         _ => None,
     };
@@ -237,10 +238,10 @@ pub fn list_events<'a>(
             events.extend(queued.map(|at| (at, Event::Queued(index, timing))));
             events.extend(
                 passage
-                    .arrived
+                    .arrived()
                     .map(|at| (at, Event::Arrived(index, timing))),
             );
-            if let Some((at, reason)) = passage.dropped {
+            if let Some((at, reason)) = passage.dropped() {
                 events.push((at, Event::Dropped(index, timing, reason)));
             }
         }

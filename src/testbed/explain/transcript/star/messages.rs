@@ -133,7 +133,7 @@ impl Narrator<'_> {
             .filter(|it| it.dest == delta.dest && shares_values(it));
         let next_copy = copies
             .flat_map(|it| &it.passages)
-            .filter_map(|it| it.arrived)
+            .filter_map(|it| it.arrived())
             .filter(|at| *at > self.now)
             .min();
 

@@ -322,7 +322,7 @@ const drawDiagramMessages = () => {
     const {lines, ends} = looks.get(key);
     lines.moveTo(x1, y1);
     lines.lineTo(x2, y2);
-    if (hasFailed(message)) crosses.push(mark);
+    if (mark.isDropped) crosses.push(mark);
     else ends.rect(x2 - 2 * thickness, y2 - 2 * thickness, 4 * thickness, 4 * thickness);
     if (message === state.message) {
       c.strokeStyle = colours.ink;
@@ -354,13 +354,13 @@ const drawDiagramMessages = () => {
 // Returns the line of a message, if it is visible. It ends early if the message does not arrive.
 const markOfFlight = flight => {
   const {x, y, begin} = plot;
-  const [i] = flight;
+  const [i, , fate, event] = flight;
   const src = messages.src[i];
   const dest = messages.dest[i];
   const end = Math.min(flightEnd(flight), sendTimes[i] + longestFlight);
   if (!laneIndices.has(src) || !laneIndices.has(dest) || end < begin) return null;
-  const timePart = fates[i] === DROPPED ? 0.88 : 1;
-  const lanePart = fates[i] === LOST ? 0.3 : timePart;
+  const timePart = fate === DROPPED ? 0.88 : 1;
+  const lanePart = fate === LOST ? 0.3 : timePart;
   const x1 = x(sendTimes[i], sendEvents[i]);
   const y1 = y(src);
   const isPale =
@@ -370,9 +370,10 @@ const markOfFlight = flight => {
   return {
     x1,
     y1,
-    x2: x1 + (x(end, arrivalEvents[i]) - x1) * timePart,
+    x2: x1 + (x(end, event) - x1) * timePart,
     y2: y1 + (y(dest) - y1) * lanePart,
     message: i,
+    isDropped: fate === DROPPED || fate === LOST,
     isPale,
   };
 };

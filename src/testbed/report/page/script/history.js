@@ -313,12 +313,13 @@ const eventTimes = Float64Array.from(events.t);
       sendTimes[i] = t;
       handleSend(i, t);
     },
-    [RECEIVE]: (i, t) => {
-      endFlight(i, t, RECEIVED);
+    [RECEIVE]: (i, t, event) => {
+      endFlight(i, t, RECEIVED, event);
       handleReceive(i, t);
     },
     // The network loses a message at once. At its destination, it is dropped after the latency.
-    [DROP]: (i, t) => endFlight(i, t, t === sendTimes[i] && data.latency > 0 ? LOST : DROPPED),
+    [DROP]: (i, t, event) =>
+      endFlight(i, t, t === sendTimes[i] && data.latency > 0 ? LOST : DROPPED, event),
     [REQUEST]: handleRequest,
     [REPLY]: handleReply,
     [CUT]: handleCut,
@@ -330,17 +331,18 @@ const eventTimes = Float64Array.from(events.t);
     [PAUSE]: (i, t) => beginAbsences(i, t, false),
     [RESUME]: (i, t) => endAbsences(i, t, false),
   };
-  // The first copy of a duplicated message decides its fate.
-  const endFlight = (i, t, fate) => {
-    if (fates[i] === UNDER_WAY) {
+  // A duplicated message counts as received from when either copy arrives.
+  const endFlight = (i, t, fate, event) => {
+    if (fates[i] === UNDER_WAY || (hasFailed(i) && fate === RECEIVED)) {
       arrivalTimes[i] = t;
+      arrivalEvents[i] = event;
       fates[i] = fate;
     }
-    flights.push([i, t]);
+    flights.push([i, t, fate, event]);
   };
   events.t.forEach((t, k) => {
     handleLogEvents(t);
-    handlers[events.kind[k]](events.index[k], t);
+    handlers[events.kind[k]](events.index[k], t, k);
   });
   handleLogEvents(Infinity);
   for (let i = 0; i < messageCount; i++) if (fates[i] === UNDER_WAY) flights.push([i, Infinity]);
@@ -356,7 +358,7 @@ const LOST_SHOWN = Math.max(data.latency, 20000) * 0.4;
 const CLIENT_SHOWN = 70000;
 
 const flightStarts = Float64Array.from(flights, ([i]) => sendTimes[i]);
-const flightEnd = ([i, arrival]) => (fates[i] === LOST ? sendTimes[i] + LOST_SHOWN : arrival);
+const flightEnd = ([i, arrival, fate]) => (fate === LOST ? sendTimes[i] + LOST_SHOWN : arrival);
 const longestFlight = flights.reduce((longest, flight) => {
   const time = flightEnd(flight) - sendTimes[flight[0]];
   return time < Infinity ? Math.max(longest, time) : longest;

@@ -121,8 +121,8 @@ const arrivals = new Map();
 const reads = Array.from({length: serverCount}, () => []);
 const readAt = (node, t) => reads[node].findLast(read => read.t <= t);
 
-// Each message with its arrival, sorted by send time: [message, time]. A duplicated message arrives
-// twice.
+// Each message with its arrival, sorted by send time: [message, time, fate, event]. A duplicated
+// message arrives twice, and one that is still in flight has no fate or event.
 const flights = [];
 
 // The partitions: {kind, start, end, pairs}. `pairs` has the keys of the cut directions.

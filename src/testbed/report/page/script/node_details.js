@@ -45,8 +45,8 @@ const foreignNodeDetails = node => {
   const {t} = state;
   const countUntil = (ends, times) => ends.filter((end, i) => end === node && times[i] <= t).length;
   const sent = countUntil(messages.src, sendTimes);
-  const received = messages.dest.filter(
-    (dest, i) => dest === node && fates[i] === RECEIVED && arrivalTimes[i] <= t,
+  const received = flights.filter(
+    ([i, arrival, fate]) => messages.dest[i] === node && fate === RECEIVED && arrival <= t,
   ).length;
   const text = `Until ${formatSeconds(t)} it has sent ${plural(sent, 'message')} to other nodes and services, and received ${formatNumber(received)}.`;
   return [

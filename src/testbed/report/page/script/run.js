@@ -41,7 +41,6 @@ const requestEvents = [];
 events.kind.forEach((kind, event) => {
   const i = events.index[event];
   if (kind === SEND) sendEvents[i] = event;
-  else if (kind === RECEIVE || kind === DROP) arrivalEvents[i] ??= event;
   else if (kind === REQUEST) requestEvents[i] = event;
 });
 

@@ -329,16 +329,16 @@ const drawTreeMessages = () => {
 // Returns the position of a message, and how far its loss has progressed: 0 to 1.
 const messagePosition = flight => {
   const {x, y, t, rim} = tree;
-  const [i] = flight;
+  const [i, , fate] = flight;
   const [src, dest] = [messages.src[i], messages.dest[i]];
   const end = flightEnd(flight);
   const time = end === Infinity || hasWaited(i) ? Math.max(data.latency, 1) : end - sendTimes[i];
   let progress = Math.min(1, (t - sendTimes[i]) / time);
   let lossProgress = 0;
-  if (fates[i] === LOST) {
+  if (fate === LOST) {
     lossProgress = progress;
     progress *= 0.3;
-  } else if (fates[i] === DROPPED && progress > CUT_AT) {
+  } else if (fate === DROPPED && progress > CUT_AT) {
     lossProgress = (progress - CUT_AT) / (1 - CUT_AT);
     progress = CUT_AT - 0.06;
   }

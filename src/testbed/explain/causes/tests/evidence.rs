@@ -1,0 +1,117 @@
+//! The evidence keeps the row that shows the bug.
+
+use hubcast::time::Instant;
+
+use super::sample::Sample;
+use super::{SENT_ONCE, conclusion, explanation};
+use crate::explain::causes::LaneMark;
+use crate::explain::causes::diagram::Sentence;
+use crate::explain::causes::timeline::{Exchanges, Focus, Timeline};
+use crate::test_text::Text;
+
+#[test]
+fn log_lines_push_out_no_other_row() {
+    let mut trace = explanation(SENT_ONCE, "6");
+    let events = trace.timeline().rows;
+    for at in [301, 899].repeat(10).into_iter().map(Instant::from_millis) {
+        let line = Sentence::at_nodes(at, &[1], LaneMark::Event, "error 6".into());
+        trace.sentences.push(line);
+        trace.sentences.sort_by_key(|row| row.at);
+
+        let mut rows = trace.timeline().rows;
+        rows.retain(|row| row.mark() != Some(LaneMark::Event));
+        assert_eq!(rows, events);
+    }
+}
+
+#[test]
+fn first_sends_by_several_nodes_are_not_attempts() {
+    let run = r#"
+        300 c0 n0 broadcast 6
+        300 n0 n1 {"type":"gossip","value":6}
+        300 n0 n2 loss {"type":"gossip","value":6}
+        321 n1 n2 loss {"type":"gossip","value":6}
+        900 c1 n1 read [[6,6]]
+        900 c2 n2 read []
+    "#;
+    conclusion(run).assert_contains("not been retransmitted");
+    conclusion(run).assert_lacks("attempt");
+
+    let retry = |at| {
+        conclusion(&format!(
+            r#"{run}{at} n0 n2 loss {{"type":"gossip","value":6}}"#
+        ))
+    };
+    retry(310).assert_lacks("attempt");
+    retry(310).assert_lacks("not been retransmitted");
+    retry(500).assert_contains("attempt");
+}
+
+#[test]
+fn a_poll_is_shown_with_its_failed_read_of_the_missed_entry() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    sample.add_op([10, 90], (1, "n1"), r#""op":"send""#, "");
+    let write = r#""type":"write","key":"7/15","value":42"#;
+    sample.call_service(80, "n1", "lin-kv", write, r#""type":"write_ok""#);
+
+    sample.add_op([11, 70], (0, "n0"), r#""op":"poll""#, "");
+    for offset in 12..40 {
+        let read = format!(r#""type":"read","key":"7/{offset}""#);
+        let reply = match offset % 3 {
+            0 => r#""type":"error","code":20"#,
+            _ => r#""type":"read_ok","value":42"#,
+        };
+        sample.call_service(offset, "n0", "lin-kv", &read, reply);
+    }
+
+    let files = sample.into_files();
+    let run = files.parse();
+    let focus = Focus {
+        keys: vec!["7".into()],
+        values: vec!["42".into()],
+        ..Focus::on(run.operations.iter().collect())
+    };
+    let rows = Timeline::around(&Exchanges::new(&run), &focus).rows_text(200);
+    rows.assert_contains("0.015 s  lin-kv -> n0  error code=20");
+}
+
+/// The evidence for a final read of `sum` instead of 3. Its node gets an old number from `seq-kv`,
+/// and confirms it with a `cas` that changes nothing.
+fn confirm_stale_read(sum: i64) -> String {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    for (at, delta, total) in [(10, 1, 1), (100, 2, 3)] {
+        let add = format!(r#""op":"add","delta":{delta}"#);
+        sample.add_op([at, at + 9], (1, "n1"), &add, "");
+        let write = format!(r#""type":"write","key":"sum","value":{total}"#);
+        sample.call_service(at + 1, "n1", "seq-kv", &write, r#""type":"write_ok""#);
+    }
+
+    let result = format!(r#""value":{sum}"#);
+    sample.add_op([900, 950], (0, "n0"), r#""op":"read""#, &result);
+    for (at, call, reply) in [
+        (901, r#""read""#, r#""read_ok","value":1"#),
+        (902, r#""cas","from":1,"to":1"#, r#""cas_ok""#),
+    ] {
+        let call = format!(r#""type":{call},"key":"sum","msg_id":{at}"#);
+        sample.send([at, at], "n0", "seq-kv", &call);
+        let reply = format!(r#""type":{reply},"in_reply_to":{at}"#);
+        let id = sample.begin_send(at, "seq-kv", "n0", &reply);
+        sample.add_event(at, "stale", &id);
+        sample.add_event(at, "recv", &id);
+    }
+
+    // These compete for the spare rows.
+    for at in 910..930 {
+        let call = format!(r#""type":"tell{at}","value":2"#);
+        sample.send([at, at], "n0", "n1", &call);
+    }
+    sample.explain(None).timeline().text(200)
+}
+
+#[test]
+fn a_cas_that_confirms_an_old_number_is_shown() {
+    for sum in [0, 1] {
+        confirm_stale_read(sum).assert_contains_all(&["cas from=1 to=1", "cas_ok  (stale: 3"]);
+    }
+    confirm_stale_read(20).assert_lacks("stale");
+}
