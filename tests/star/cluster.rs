@@ -55,7 +55,7 @@ fn a_burst_through_a_leaf_survives_drops() {
 #[test]
 fn every_node_falls_asleep_in_the_end() {
     check_fates("sleep", &three_writes(), 0, expect_sleep);
-    for story in seeds(50).map(two_nodes).chain(seeds(50).map(any_nodes)) {
+    for story in seeds(50).map(two_nodes).chain(seeds(100).map(any_nodes)) {
         check("sleep", &story, expect_sleep);
     }
 }
