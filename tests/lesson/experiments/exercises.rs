@@ -171,3 +171,17 @@ fn the_story_of_a_wrong_read_ends_with_that_read() {
         "{story}"
     );
 }
+
+#[test]
+#[ignore = "builds the star's tests twice: ./run.sh lesson"]
+fn a_star_that_spins_or_sends_huge_lines_is_stopped() {
+    let home = Home::new("runaway-star");
+    let spins = "- link.flush_at = None;\n+ link.flush_at = Some(now);";
+    let pads = "- (\"ack\", &link.received),\n+ (\"ack\", &format!(\"{:40000}\", link.received)),";
+
+    for (diff, reason) in [(spins, " turns in one second"), (pads, " bytes")] {
+        let printed = home.0.run(diff, "cargo test cluster::every_fate");
+        let verdict = printed.lines().find(|it| it.starts_with("failed at "));
+        assert!(verdict.is_some_and(|it| it.ends_with(reason)), "{printed}");
+    }
+}
