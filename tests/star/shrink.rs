@@ -9,7 +9,7 @@ use std::sync::Once;
 use crate::simulator::Simulator;
 use crate::story::{Event, Ms, Route, Story};
 
-/// Shrinking stops once its runs have cost this many turns.
+/// Shrinking stops once its runs have cost this many turns, which take some seconds.
 const BUDGET: usize = 60_000;
 
 /// How long `trace` goes on after a story's last event.

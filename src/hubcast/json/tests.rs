@@ -1,4 +1,4 @@
-//! What the parser and the writer produce. `tests/star/grammar.rs` lists the texts that
+//! What the parser and the writer produce. `tests/star/grammar.rs` lists the inputs that
 //! the parser must accept and reject.
 
 use std::borrow::Cow;
