@@ -31,7 +31,7 @@ MAX_LINE = 16 << 20       # Longer lines are dropped.
 MAX_LENGTH = 1 << 20      # The longest value that a client may send, in bytes of JSON.
 MAX_DEPTH = 100           # The deepest, in nested arrays and objects.
 
-me, is_hub = "", False    # set by `init`
+me = ""                   # set by `init`
 links = {}                # a Link for each neighbour's name
 seen = set()              # every value as JSON text, because to Python 1 == 1.0 == True
 
@@ -41,25 +41,83 @@ class Link:
 
     Only progress makes us send at once. If a duplicate did, messages would multiply.
     """
-    def __init__(self):
-        self.acked = 0              # how many of our values it has acknowledged
-        self.unacked = []           # the values after those, each kept until it is acknowledged
-        self.sent = 0               # how many of our values we have sent at least once
-        self.received = 0           # how many values we have received from it: our ack
-        self.flush_at = NEVER       # when to send the values that we have not sent yet
-        self.retransmit_at = NEVER  # when to stop waiting for an ack of the others
-        self.ack_at = NEVER         # when to send our ack if it cannot piggyback
-        self.has_backlog = False    # whether the last delta left values out
+    def __init__(self, is_batching: bool) -> None:
+        self.is_batching = is_batching  # whether a new value waits for others
+        self.acked = 0                  # how many of our values it has acknowledged
+        self.unacked = []               # the values after those, each kept until its ack
+        self.sent = 0                   # how many of our values we have sent at least once
+        self.received = 0               # how many values we have received from it: our ack
+        self.flush_at = NEVER           # when to send the values that we have not sent yet
+        self.retransmit_at = NEVER      # when to stop waiting for an ack of the others
+        self.ack_at = NEVER             # when to send our ack if it cannot piggyback
+        self.has_backlog = False        # whether the last delta left values out
+
+    def queue(self, now: float, value: bytes) -> None:
+        """Appends a value to our stream, and sets the batch timer. It sends nothing."""
+        wait = self.batch_time()
+        self.unacked.append(value)
+        if not self.has_backlog:  # A new value never postpones a batch.
+            self.flush_at = min(self.flush_at, now + wait)
+
+    def batch_time(self) -> float:
+        """How long the next value may wait for others. A busy leaf batches too."""
+        return BATCH_TIME if self.is_batching or count_to_fill(self.unacked, BUSY_LINK) else 0
 
     def deadline(self) -> float:
         return min(self.flush_at, self.retransmit_at, self.ack_at)
 
-    def next_values(self):
+    def transmit(self, now: float) -> "dict[str, object] | None":
+        """Returns a delta's fields if any timer has expired, and counts it as sent."""
+        if self.deadline() > now:
+            return None
+
+        values = self.next_values()
+        delta = dict(offset=self.acked, values=join(values), ack=self.received)
+        self.sent = self.acked + len(values)
+        self.has_backlog = len(values) < len(self.unacked)
+
+        self.flush_at = NEVER
+        self.retransmit_at = now + RETRANSMIT_AFTER if values else NEVER
+        self.ack_at = NEVER
+        return delta
+
+    def next_values(self) -> "list[bytes]":
         """The unacknowledged values, or as many of them as fill a delta."""
         return self.unacked[:count_to_fill(self.unacked, FULL_DELTA)]
 
-    def is_busy(self) -> bool:
-        return count_to_fill(self.unacked, BUSY_LINK) is not None
+    def receive(self, now: float, delta: "dict[str, object]") -> "list[bytes]":
+        """Handles a delta from the neighbour, and returns its values."""
+        offset, ack = count(delta, "offset"), count(delta, "ack")
+        values = [encode(value) for value in field(delta, "values", list)]
+
+        self.handle_ack(now, ack)
+        self.handle_values(now, offset, values)
+        return values
+
+    def handle_ack(self, now: float, ack: int) -> None:
+        # A lower ack was delayed. A higher one was meant for an earlier run of this node.
+        if ack <= self.acked or ack > self.sent:
+            return
+
+        del self.unacked[:ack - self.acked]
+        self.acked = ack
+        if self.acked == self.sent:
+            self.retransmit_at = NEVER
+        if self.has_backlog:
+            self.flush_at = now
+
+    def handle_values(self, now: float, offset: int, values: "list[bytes]") -> None:
+        end = offset + len(values)
+        if values:  # Acknowledge duplicates too, in case the first ack was dropped.
+            self.ack_at = min(self.ack_at, now + ACK_DELAY)
+        if end > self.received and count_to_fill(values, FULL_DELTA):  # Its sender is waiting.
+            self.ack_at = now
+
+        # `offset` is an ack we sent, so we have every value before it, unless we have restarted.
+        self.received = max(self.received, end)
+
+    def postpone_retransmission(self, seconds: float) -> None:
+        self.retransmit_at += seconds
 
 
 def count_to_fill(values: "list[bytes]", size: int) -> "int | None":
@@ -73,13 +131,13 @@ def count_to_fill(values: "list[bytes]", size: int) -> "int | None":
 
 def init(name, nodes):
     """Every node gets the same list, so they agree on the hub without communicating."""
-    global me, is_hub, links
+    global me, links
     are_names = all(isinstance(n, str) and n.isprintable() for n in [name, *nodes])
     if not (name and nodes and are_names):
         raise ValueError("node_id and node_ids must name nodes")
 
     me, is_hub = name, name == nodes[0]
-    links = {node: Link() for node in (nodes[1:] if is_hub else nodes[:1])}
+    links = {node: Link(is_batching=is_hub) for node in (nodes[1:] if is_hub else nodes[:1])}
 
 
 def add_value(value, sender):
@@ -90,37 +148,15 @@ def add_value(value, sender):
 
     for name, link in links.items():
         if name != sender:
-            wait = BATCH_TIME if is_hub or link.is_busy() else 0
-            link.unacked.append(value)
-            if not link.has_backlog:  # A new value never postpones a batch.
-                link.flush_at = min(link.flush_at, clock() + wait)
+            link.queue(clock(), value)
 
 
-def handle_delta(sender, offset, values, ack):
-    """Handles a neighbour's delta: first its ack of our values, then its own values."""
+def handle_delta(sender, delta):
+    """Hands a delta to its sender's link, and stores its values."""
     if sender not in links:
         raise ValueError("a delta from a node that is not a neighbour")
-    link = links[sender]
-    values = [encode(value) for value in values]
 
-    # A lower ack was delayed. A higher one was meant for an earlier run of this node.
-    if link.acked < ack <= link.sent:
-        del link.unacked[:ack - link.acked]
-        link.acked = ack
-        if link.acked == link.sent:
-            link.retransmit_at = NEVER
-        if link.has_backlog:
-            link.flush_at = clock()
-
-    # `offset` is an ack we sent, so we have every value before it, unless we have restarted.
-    is_progress = offset + len(values) > link.received
-    link.received = max(link.received, offset + len(values))
-    if values:  # Acknowledge duplicates too, in case the first ack was dropped.
-        link.ack_at = min(link.ack_at, clock() + ACK_DELAY)
-    if is_progress and count_to_fill(values, FULL_DELTA):  # Its sender waits for our ack.
-        link.ack_at = clock()
-
-    for value in values:
+    for value in links[sender].receive(clock(), delta):
         add_value(value, sender)
 
 
@@ -140,7 +176,7 @@ def handle_message(src, body):
     elif kind == "read":
         return {"type": "read_ok", "messages": join(seen)}
     elif kind == "delta":
-        handle_delta(src, count(body, "offset"), field(body, "values", list), count(body, "ack"))
+        handle_delta(src, body)
     elif kind != "topology":
         return {"type": "error", "code": 10, "text": "unknown message type"}
     return {"type": kind + "_ok"}
@@ -170,21 +206,15 @@ def handle_line(line):
 def end_turn(now: float) -> None:
     """Sends whatever is due, at most one message per neighbour."""
     for name, link in links.items():
-        if link.deadline() <= now:
-            values = link.next_values()
-            send(me, name, type="delta", offset=link.acked, values=join(values), ack=link.received)
-
-            link.sent = link.acked + len(values)
-            link.has_backlog = len(values) < len(link.unacked)
-            link.flush_at = NEVER
-            link.retransmit_at = now + RETRANSMIT_AFTER if values else NEVER
-            link.ack_at = NEVER
+        delta = link.transmit(now)
+        if delta:
+            send(me, name, type="delta", **delta)
 
 
 def postpone_retransmissions(seconds: float) -> None:
     """The node reads no acks while it writes, so a slow write would cause a retransmission."""
     for link in links.values():
-        link.retransmit_at += seconds
+        link.postpone_retransmission(seconds)
 
 
 # That is the whole protocol. The rest is JSON and I/O, where `bytes` always hold JSON text.

@@ -349,7 +349,7 @@ const STAR: &str = "rustc --edition 2024 -O src/star.rs";
 fn an_edit_of_the_star_keeps_the_optimised_testbed() {
     let tree = Tree::new("edited-star");
     tree.touch("target/release/testbed", 1);
-    for file in ["src/star.rs", "src/star.rs~", "src/star/json.rs"] {
+    for file in ["src/star.rs", "src/star.rs~", "src/star/link.rs"] {
         tree.touch(file, 100_000);
     }
     tree.check("release", &["efficient", "partition --virtual --bin star"]);
@@ -367,7 +367,7 @@ fn the_testbed_does_not_contain_the_star() {
 }
 
 #[test]
-fn the_star_needs_only_its_three_modules() {
+fn the_star_needs_only_its_own_modules() {
     assert!(include_str!("../src/docs/star.md").contains(STAR));
     let dir = empty_dir("star-alone");
     let unoptimised = STAR.replace(" -O ", " ");

@@ -16,8 +16,11 @@ use crate::processes::empty_dir;
 
 pub const PAGE: &str = "src/lesson/take-the-star-apart.md";
 
-const FILES: [&str; 4] = [
+const LINK: &str = "src/star/link.rs";
+
+const FILES: [&str; 5] = [
     "src/star.rs",
+    LINK,
     "src/star/json.rs",
     "src/star/message.rs",
     "src/star/stdio.rs",
@@ -62,24 +65,32 @@ fn find_solution(title: &str) -> String {
         .diff
 }
 
-/// The [`FILES`] after a diff, without their indentation. Blank lines separate its hunks.
-fn apply(diff: &str) -> [String; 4] {
+/// The [`FILES`] after a diff, without their indentation. Blank lines separate its hunks, and a line
+/// `# PATH` names the file for those that follow.
+fn apply(diff: &str) -> [String; 5] {
     let unindent = |line: &str| format!("{}\n", line.trim());
     let mut files = FILES.map(|path| String::from_iter(read(path).lines().map(unindent)));
 
+    let mut file = None;
     for hunk in diff.split_terminator("\n\n") {
+        if let Some(named) = hunk.strip_prefix("# ") {
+            file = FILES.iter().position(|path| named.starts_with(path));
+        }
+        let text = &mut files[file.expect("a diff names one of the star's files")];
+
         let [old, new] = ['+', '-'].map(|other| {
-            let lines = hunk.lines().filter(|line| !line.starts_with(other));
+            let lines = hunk.lines().filter(|line| !line.starts_with([other, '#']));
             String::from_iter(lines.map(|line| unindent(&line[1..])))
         });
-        assert_eq!(
-            files.concat().matches(&old).count(),
-            1,
-            "places for:\n{hunk}"
-        );
-        files = files.map(|text| text.replace(&old, &new));
+        assert_eq!(text.matches(&old).count(), 1, "places for:\n{hunk}");
+        *text = text.replace(&old, &new);
     }
     files
+}
+
+/// A diff that replaces one line of `link.rs`.
+fn edit_link(old: &str, new: &str) -> String {
+    format!("# {LINK}\n- {old}\n+ {new}")
 }
 
 /// A copy of the project that has not been built.
@@ -162,10 +173,23 @@ fn every_experiment_prints_what_the_page_shows() {
         assert!(shows(&new, after), "after {title}:\n{new}");
     }
 
+    check_asides(&project);
     check_go_back_n(&project, &find_solution("Send each value once"));
     check_restarts(&project, experiments.last().unwrap());
     check_panic(&project);
     assert!(!project.0.join("target/release").exists());
+}
+
+/// The page is right about 25 stars without batching, and about a backoff that is never reset.
+fn check_asides(project: &Project) {
+    let efficient = "./run.sh efficient --virtual --bin star";
+    let printed = project.run(&find_solution("Batching"), efficient);
+    assert!(read(PAGE).contains(" 11.75 ") && printed.contains(" 11.75 "));
+    assert!(printed.contains("\nPASS: "), "{printed}");
+
+    let never_reset = find_solution("A capped backoff").replace("self.retries = 0;", "");
+    let printed = project.run(&never_reset, "./run.sh partition --virtual --bin star");
+    assert!(printed.contains(" 81\n"), "{printed}");
 }
 
 /// A star that discards a delta after a gap is correct, and its batches take as long as ever. The
@@ -191,7 +215,7 @@ fn check_go_back_n(project: &Project, diff: &str) {
 }
 
 /// Without this condition, the solution to "Survive a restart" falls into the page's trap.
-const TRAP: &str = "epoch < link.their_epoch ||";
+const TRAP: &str = "delta.epoch < self.their_epoch ||";
 
 /// The page is right about the trap, which the check hands over as a story, and about `crash`.
 fn check_restarts(project: &Project, exercise: &Experiment) {
@@ -224,16 +248,13 @@ fn check_restarts(project: &Project, exercise: &Experiment) {
 
 /// With the flags of `run.sh`, even a panic inside std names the star's line.
 fn check_panic(project: &Project) {
-    let line = "link.unacked.drain(..ack - link.acked);";
-    let number = 1 + read(FILES[0])
-        .lines()
-        .position(|it| it.trim() == line)
-        .unwrap();
-    let diff = format!("- {line}\n+ link.unacked.drain(..ack + 9);");
+    let line = "self.unacked.drain(..ack - self.acked);";
+    let number = 1 + read(LINK).lines().position(|it| it.trim() == line).unwrap();
+    let diff = edit_link(line, "self.unacked.drain(..ack + 9);");
 
     let printed = project.run(&diff, "./run.sh trace --bin star");
     assert!(
-        printed.contains(&format!("(at star.rs:{number})")),
+        printed.contains(&format!("(at link.rs:{number})")),
         "{printed}"
     );
 }

@@ -23,6 +23,8 @@ mod random;
 mod remote;
 mod replay;
 mod star;
+#[path = "../support/star_edit.rs"]
+mod star_edit;
 mod story;
 mod strange;
 mod streams;

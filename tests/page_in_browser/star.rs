@@ -70,7 +70,7 @@ fn the_report_knows_the_star() {
         "$('problems').textContent.includes('carried no value (ack)') || $('problems').textContent",
     );
     page.check(
-        "the hub's batches last as long as star.rs says, or end early with an ack",
+        "the hub's batches last as long as link.rs says, or end early with an ack",
         "const longest = Math.max(...hubcast.departures.map(({start, end}) => end - start));
          Math.floor(longest / 1000) === 190 || longest",
     );
@@ -169,16 +169,13 @@ fn the_report_draws_any_hub_in_the_centre() {
 fn the_report_takes_no_variation_for_the_star() {
     let page = &mut Page::start();
     let run = "workload broadcast --node-count 3 --rate 40 --time-limit 2 --quiet 3 --bin";
-    let send = r#"send(me, name, type="delta", "#;
-    let delta = format!("{send}offset=link.acked, values=join(values)");
-    let once = format!("{send}offset=link.sent, values=join(values[link.sent - link.acked:])");
-    let whole = format!(
-        "link.all = getattr(link, 'all', [])[:link.acked] + values; \
-         {send}offset=0, values=join(link.all)"
-    );
+    let delta = "delta = dict(offset=self.acked, values=join(values)";
+    let once = "delta = dict(offset=self.sent, values=join(values[self.sent - self.acked:])";
+    let whole = "self.all = getattr(self, 'all', [])[:self.acked] + values; \
+                 delta = dict(offset=0, values=join(self.all)";
 
     for (name, to) in [("each-once", once), ("whole-stream", whole)] {
-        let program = edit(name, "src/star.py", &delta, &to);
+        let program = edit(name, "src/star.py", delta, to);
         page.open(name, &format!("{run} {program}"));
         page.check("no batches are inferred", "!hubcast.departures.length");
         page.check_console();

@@ -13,20 +13,23 @@ pub const TOUR: &str = include_str!("../../src/lesson/stories/tour.story");
 /// The last line of a turn.
 const END_OF_TURN: &str = "star.postpone_retransmissions(now.elapsed());";
 
-/// Logs each link as JSON, with the time for which each of its timers has run and the time until the
+/// Has every link log itself.
+const LOG_LINKS: &str = "for link in &star.links { link.log(now, &star); }";
+
+/// Logs a link as JSON, with the time for which each of its timers has run and the time until the
 /// tick deadline, in microseconds.
-const LOG_LINKS: &str = r#"
-for link in &star.links {
+const LOG_METHOD: &str = r#"
+pub fn log(&self, now: Instant, star: &super::Star) {
     let wait = |timer: Option<Instant>, limit: Duration| {
         timer.map_or("null".into(), |at| (now + limit - at).as_micros().to_string())
     };
     eprintln!(
         "[{}, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}]",
         std::time::UNIX_EPOCH.elapsed().unwrap().as_micros(),
-        &star.id[1..], &link.neighbour[1..],
-        link.acked, link.sent, link.received, message::list(&link.unacked),
+        &star.id[1..], &self.neighbour[1..],
+        self.acked, self.sent, self.received, message::list(&self.unacked),
         star.poll_timeout().map_or("null".into(), |at| (at - now).as_micros().to_string()),
-        wait(link.flush_at, BATCH_TIME), wait(link.retransmit_at, RETRANSMIT_AFTER), wait(link.ack_at, ACK_DELAY),
+        wait(self.flush_at, BATCH_TIME), wait(self.retransmit_at, RETRANSMIT_AFTER), wait(self.ack_at, ACK_DELAY),
     );
 }"#;
 
@@ -68,16 +71,16 @@ nonEmpty([...turns.values()]).flatMap(([clock, node, peer, acked, sent, received
   return shown === logged ? [] : [`n${node} to n${peer} at ${t} ms: shows ${shown}, logs ${logged}`];
 }).slice(0, 3)";
 
-/// Writes a copy of the star with one replacement, and returns its quoted path.
-fn edit_star(name: &str, from: &str, to: &str) -> String {
+/// Writes a copy of the star with these replacements, and returns its quoted path.
+fn edit_star(name: &str, edits: &[(&str, &str)]) -> String {
     let dir = format!("{DIR}/{name}");
     fs::create_dir_all(&dir).unwrap();
-    let mut copy = Command::new("cp");
-    run_command(0, copy.arg("-R").arg(root().join("src/star")).arg(&dir));
+    let sources = ["src/star.rs", "src/star"].map(|path| root().join(path));
+    run_command(0, Command::new("cp").arg("-R").args(sources).arg(&dir));
 
-    let source = include_str!("../../src/star.rs");
-    assert!(source.contains(from), "the star should contain {from}");
-    fs::write(format!("{dir}/star.rs"), source.replace(from, to)).unwrap();
+    for (from, to) in edits {
+        crate::star_edit::replace(dir.as_ref(), from, to);
+    }
     quote(format!("{dir}/star.rs"))
 }
 
@@ -121,7 +124,9 @@ fn draw_story(seed: u64, nodes: usize) -> String {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_streams_match_the_stars_links_after_every_turn() {
     let page = &mut Page::start();
-    let star = edit_star("links", END_OF_TURN, &format!("{END_OF_TURN}{LOG_LINKS}"));
+    let method = format!("impl Link {{{LOG_METHOD}");
+    let call = format!("{END_OF_TURN}{LOG_LINKS}");
+    let star = edit_star("links", &[("impl Link {", &method), (END_OF_TURN, &call)]);
 
     let random = (0..full_or_reduced(100, 8)).map(|seed| {
         let nodes = 2 + seed as usize % 4;
@@ -143,12 +148,12 @@ fn the_streams_end_at_the_first_delta_that_contradicts_them() {
     let page = &mut Page::start();
     let story = "nodes 3\n100 broadcast n1 11\n2000 broadcast n1 12\n2500 end\n";
     for (from, to, end) in [
-        (r#""offset", &link.acked"#, r#""offset", &0"#, 2000),
-        (r#""ack", &link.received"#, r#""ack", &0"#, 1200),
+        ("offset: self.acked", "offset: 0", 2000),
+        ("ack: self.received", "ack: 0", 1200),
         ("link.neighbour != sender", "!sender.is_empty()", 390),
         ("{ &nodes[..1] }", "{ &nodes[2..] }", 100),
     ] {
-        open_story(page, "edited", story, &edit_star("edited", from, to));
+        open_story(page, "edited", story, &edit_star("edited", &[(from, to)]));
         page.check(
             &format!("with {to}, a reason replaces the streams at {end} ms"),
             &format!(

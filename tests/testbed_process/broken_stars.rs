@@ -1,12 +1,12 @@
-//! Edits of `src/star.rs`. Every way to break retransmit-until-ack has a command that shows it.
+//! Edits of the star. Every way to break retransmit-until-ack has a command that shows it.
 
 use crate::test_size::full_or_reduced;
 use crate::*;
 
-/// The line of `end_turn` that sets the retransmission timer.
-const TIMER: &str = "link.retransmit_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
+/// The line of `transmit` that sets the retransmission timer.
+const TIMER: &str = "self.retransmit_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
 
-const NO_TIMER: &str = "link.retransmit_at = None;";
+const NO_TIMER: &str = "self.retransmit_at = None;";
 
 pub const STEPPER: &str = "-o star-stepper src/testbed/nodes/built_in/stepper.rs";
 pub const PROCESS: &str = "-o star src/star.rs";
@@ -17,11 +17,7 @@ pub fn compile_edit(name: &str, (right, wrong): (&str, &str), program: &str) -> 
     let dir = empty_dir(&format!("broken-star-{name}"));
     let mut copy = Command::new("cp");
     run_command(0, copy.arg("-R").arg(root().join("src")).arg(&dir));
-
-    let path = dir.join("src/star.rs");
-    let source = fs::read_to_string(&path).unwrap();
-    assert_eq!(source.matches(right).count(), 1, "occurrences of {right}");
-    fs::write(path, source.replace(right, wrong)).unwrap();
+    star_edit::replace(&dir.join("src"), right, wrong);
 
     let mut rustc = Command::new("rustc");
     rustc.args([
@@ -78,7 +74,7 @@ fn challenge_3c_fails_a_star_without_a_timer() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn the_trace_of_a_low_ack_has_only_waits_that_happened() {
-    let edit = ("&link.received)", "&link.received.saturating_sub(1))");
+    let edit = ("ack: self.received", "ack: self.received.saturating_sub(1)");
     let dir = compile_edit("low-ack", edit, STEPPER);
     let stdout = run_command(0, testbed_beside(&dir, "trace --bin star")).stdout;
 
@@ -90,53 +86,49 @@ fn the_trace_of_a_low_ack_has_only_waits_that_happened() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_that_retransmits_once() {
-    let sent = "link.sent = link.acked + count;
-            link.has_backlog = count < link.unacked.len();
-            link.flush_at = None;";
-    let once = "let is_new = link.acked + count > link.sent;";
-    let timer = "link.retransmit_at = is_new.then_some(now + RETRANSMIT_AFTER);";
-    let right = format!("{sent}\n            {TIMER}");
-    assert_partition_fails("once", (&right, &format!("{once} {sent} {timer}")));
+    let is_timeout = "self.retransmit_at.is_some_and(|time| time <= now)";
+    let wrong = TIMER.replace("count > 0", &format!("count > 0 && !{is_timeout}"));
+    assert_partition_fails("once", (TIMER, &wrong));
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_that_forgets_what_it_sent() {
-    let forget = "link.unacked.drain(..count); link.acked += count;";
+    let forget = "self.unacked.drain(..count); self.acked += count;";
     assert_partition_fails("forgets", (TIMER, &format!("{TIMER} {forget}")));
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_that_counts_duplicates() {
-    let right = "link.received = link.received.max(offset + values.len());";
-    assert_torture_fails("duplicates", (right, "link.received += values.len();"));
+    let right = "self.received = self.received.max(end);";
+    assert_torture_fails("duplicates", (right, "self.received += values.len();"));
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_whose_timer_any_ack_stops() {
-    assert_torture_fails("any-ack", ("if link.acked == link.sent {", "{"));
+    assert_torture_fails("any-ack", ("if self.acked == self.sent {", "{"));
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_in_which_only_the_hub_retransmits() {
-    let wrong = TIMER.replace("count > 0", "count > 0 && self.is_hub");
+    let wrong = TIMER.replace("count > 0", "count > 0 && self.is_batching");
     assert_torture_fails("only-hub", (TIMER, &wrong));
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_in_which_only_leaves_retransmit() {
-    let wrong = TIMER.replace("count > 0", "count > 0 && !self.is_hub");
+    let wrong = TIMER.replace("count > 0", "count > 0 && !self.is_batching");
     assert_torture_fails("only-leaves", (TIMER, &wrong));
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_that_never_acks_passes_with_a_warning() {
-    let edit = (r#""ack", &link.received"#, r#""ack", &0"#);
+    let edit = ("ack: self.received", "ack: 0");
     check_partition("no-ack", edit, 0, "was still retransmitting to");
 }
 

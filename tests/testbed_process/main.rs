@@ -37,6 +37,8 @@ mod workloads;
 
 #[path = "../support/processes.rs"]
 mod processes;
+#[path = "../support/star_edit.rs"]
+mod star_edit;
 
 use std::fs;
 use std::path::{Path, PathBuf};

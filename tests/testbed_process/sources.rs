@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::*;
 
-const TIMER: &str = "link.retransmit_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
+const TIMER: &str = "self.retransmit_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
 
 /// The first line of the star's `main`.
 const START: &str = "let mut star = Star::default();";
@@ -20,10 +20,8 @@ impl Home {
         Home(dir.join("lesson/star"))
     }
 
-    fn edit(&self, file: &str, old: &str, new: &str) {
-        let text = fs::read_to_string(self.0.join(file)).unwrap();
-        assert_eq!(text.matches(old).count(), 1, "occurrences of {old}");
-        fs::write(self.0.join(file), text.replace(old, new)).unwrap();
+    fn edit(&self, old: &str, new: &str) {
+        star_edit::replace(&self.0.join("src"), old, new);
     }
 
     fn command(&self, args: &str) -> Command {
@@ -63,11 +61,11 @@ fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
     home.run(0, &format!("{partition} src/star.rs"));
     assert!(messages() == of_installed, "a copy should run as our star");
 
-    home.edit("src/star.rs", TIMER, "link.retransmit_at = None;");
+    home.edit(TIMER, "self.retransmit_at = None;");
     fs::rename(home.0.join("src/star.rs"), home.0.join("src/my node.rs")).unwrap();
     let failed = home.run(1, &format!("{partition} 'src/my node.rs'"));
     failed.stdout.assert_contains(" lost");
-    assert_eq!(failed.stderr.matches("--> src/my node.rs:").count(), 1);
+    assert_eq!(failed.stderr.matches("--> src/star/link.rs:").count(), 1);
     assert_eq!(files::list_visible(home.0.join("src")).len(), 2);
 }
 
@@ -77,7 +75,7 @@ fn a_simulated_star_has_its_own_random_numbers_and_a_date() {
     let draw = r#"
         assert!(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() > 1_700_000_000);
         eprintln!("{}", std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0));"#;
-    home.edit("src/star.rs", START, &format!("{START} {draw}"));
+    home.edit(START, &format!("{START} {draw}"));
 
     let [first, again, other] = [1, 1, 2].map(|seed| {
         let run = "crash --virtual --node-count 2 --rate 5 --nemesis kill --nemesis-kind all";
@@ -95,9 +93,9 @@ fn a_simulated_star_has_its_own_random_numbers_and_a_date() {
 #[test]
 fn the_transcript_has_messages_at_init_and_extra_fields() {
     let home = Home::new("additions");
-    let greet = "&nodes)?; for link in &mut self.links { link.ack_at = Some(now); }";
-    home.edit("src/star.rs", "&nodes)?;", greet);
-    home.edit("src/star.rs", "; 3] = [", r#"; 4] = [("run", &77),"#);
+    let greet = "ack_at: Some(Instant::now()), ..Link::default()";
+    home.edit("..Link::default()", greet);
+    home.edit("] = &[", r#"] = &[("run", &77),"#);
 
     // Every file has the execute bit on many shared folders.
     home.shell("chmod +x src/star.rs; printf 'nodes 2\\n500 end' >a.story");
@@ -109,9 +107,12 @@ fn the_transcript_has_messages_at_init_and_extra_fields() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_has_assertions_and_overflow_checks_on_either_clock() {
-    for bug in ["debug_assert!(star.is_hub);", "dbg!(star.links.len() - 1);"] {
+    for bug in [
+        "debug_assert!(!star.id.is_empty());",
+        "dbg!(star.links.len() - 1);",
+    ] {
         let home = Home::new("checks");
-        home.edit("src/star.rs", START, &format!("{START} {bug}"));
+        home.edit(START, &format!("{START} {bug}"));
         for clock in ["", "--virtual"] {
             let args = format!("efficient --node-count 1 {SHORT} {clock} --bin src/star.rs");
             home.run(1, &args).stderr.assert_contains("panic");
@@ -124,15 +125,10 @@ fn a_star_has_assertions_and_overflow_checks_on_either_clock() {
 fn a_star_that_has_learnt_another_workload_runs_it() {
     let home = Home::new("counter");
     home.edit(
-        "src/star.rs",
         r#""topology" => message.reply(out, &self.id, "topology_ok""#,
         r#""add" => message.reply(out, &self.id, "add_ok""#,
     );
-    home.edit(
-        "src/star.rs",
-        r#"("messages", &values)"#,
-        r#"("value", &7)"#,
-    );
+    home.edit(r#"("messages", &values)"#, r#"("value", &7)"#);
     home.shell("printf 'nodes 1\\nexpect all\\n0 add n0 7\\n500 end' >a.story");
     home.run(0, "trace a.story --bin src/star.rs");
 }
@@ -158,10 +154,10 @@ fn a_source_that_cannot_be_compiled_is_a_usage_error() {
     let stderr = run_command(2, with_old_rustc.env("PATH", old.parent().unwrap())).stderr;
     stderr.assert_contains(env!("CARGO_PKG_RUST_VERSION"));
 
-    home.edit("src/star/json.rs", "pub fn parse(", "pub parse(");
+    home.edit("pub fn queue(", "pub queue(");
     for command in ["trace", "play", "challenges", "torture", "test -w echo"] {
         let stderr = home.run(2, &format!("{command} --bin src/star.rs")).stderr;
-        stderr.assert_contains_all(&["--> src/star/json.rs:", "cargo build"]);
+        stderr.assert_contains_all(&["--> src/star/link.rs:", "cargo build"]);
     }
     assert!(!home.0.join("store").exists());
 }
@@ -169,17 +165,18 @@ fn a_source_that_cannot_be_compiled_is_a_usage_error() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_that_cannot_be_simulated_is_told_what_to_do() {
-    let sleep = "std::thread::sleep(BATCH_TIME);";
-    let timeout = "let _ = std::sync::mpsc::channel::<()>().1.recv_timeout(BATCH_TIME);";
+    let sleep = "std::thread::sleep(Duration::from_millis(190));";
+    let timeout =
+        "let _ = std::sync::mpsc::channel::<()>().1.recv_timeout(Duration::from_millis(190));";
     let in_thread = |wait| format!("{START} std::thread::spawn(|| loop {{ {wait} }});");
     for (old, new, advice) in [
         ("pub fn main", "fn main".into(), "`pub fn main`"),
-        ("link.ack_at = None;", sleep.into(), "real time"),
+        ("self.ack_at = None;", sleep.into(), "real time"),
         (START, in_thread(sleep), "real time"),
         (START, in_thread(timeout), "real time"),
     ] {
         let home = Home::new("not-simulated");
-        home.edit("src/star.rs", old, &new);
+        home.edit(old, &new);
         let args = "efficient --virtual --node-count 3 --bin src/star.rs";
         home.run(2, args).stderr.assert_contains(advice);
     }
@@ -190,7 +187,7 @@ fn a_star_that_cannot_be_simulated_is_told_what_to_do() {
 fn a_seed_repeats_with_a_hash_set() {
     let home = Home::new("hash-set");
     let hashed = "in std::collections::HashSet::<_>::from_iter(neighbours) {";
-    home.edit("src/star.rs", "in neighbours {", hashed);
+    home.edit("in neighbours {", hashed);
 
     let args = "partition --virtual --node-count 9 --time-limit 4 --loss 0.1 --bin src/star.rs";
     let [first, second] = [(); 2].map(|()| home.run(0, args));

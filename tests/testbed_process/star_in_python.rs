@@ -38,7 +38,7 @@ for ms in range(0, 5000, 25):
     if ms < 150:
         add_value(b'"%0126d"' % ms, "c1")
     if ms in (500, 550):
-        handle_delta("n0", 0, ["x" * 2**20], 0)
+        handle_delta("n0", dict(offset=b"0", values=["x" * 2**20], ack=b"0"))
     if ms == 1600:
         postpone_retransmissions(1.99)
     end_turn(clock())

@@ -3,15 +3,15 @@
 use crate::broken_stars::{PROCESS, STEPPER, compile_edit};
 use crate::*;
 
-/// A line of `end_turn`, after which a delta has been written.
+/// A line of `transmit` that runs once for each delta.
 const SENT: &str = "let count = values.len();";
 
 /// An edit whose panic is raised inside std, and the place that a screen must name.
 fn find_panic() -> ((&'static str, &'static str), String) {
-    let drain = "drain(..ack - link.acked)";
-    let mut lines = include_str!("../../src/star.rs").lines();
+    let drain = "drain(..ack - self.acked)";
+    let mut lines = include_str!("../../src/star/link.rs").lines();
     let line = 1 + lines.position(|it| it.contains(drain)).unwrap();
-    ((drain, "drain(..ack + 9)"), format!("star.rs:{line}"))
+    ((drain, "drain(..ack + 9)"), format!("link.rs:{line}"))
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn a_panic_names_its_line_in_a_real_process() {
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
     let (timeout, due) = ("from_millis(1400)", "has a deadline that is always due");
-    let rest = "link.ack_at = None;";
+    let rest = "self.ack_at = None;";
     for (edit, reason) in [
         ((timeout, "from_nanos(1)"), due),
         (("star.end_turn(now, &mut out);", ""), due),
@@ -68,7 +68,7 @@ fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_log_line_is_a_row_at_its_node_and_time() {
-    let log = format!(r#"{SENT} eprintln!("{{count}} for {{}}", link.neighbour);"#);
+    let log = format!(r#"{SENT} eprintln!("{{count}} for {{}}", self.neighbour);"#);
     let dir = compile_edit("log", (SENT, &log), STEPPER);
     let stdout = run_command(0, testbed_beside(&dir, "trace --bin star")).stdout;
     stdout.assert_contains("ok\n  0.020 s  |    !    |     n1's log: 1 for n0\n  0.020 s  |    o ");
@@ -90,7 +90,7 @@ fn a_huge_log_cannot_flood_a_trace() {
 #[ignore = "slow: ./run.sh test-long"]
 fn a_turn_that_logs_forever_keeps_only_its_end() {
     let log = r#"let line = "x".repeat(1 << 20); loop { eprintln!("{line}"); }"#;
-    let dir = compile_edit("endless-log", ("link.ack_at = None;", log), STEPPER);
+    let dir = compile_edit("endless-log", ("self.ack_at = None;", log), STEPPER);
     let printed = run_command(1, testbed_beside(&dir, "trace --bin star")).printed();
 
     let log = std::fs::read_to_string(dir.join("target/runs/trace/node-logs/n1.log")).unwrap();
@@ -101,8 +101,8 @@ fn a_turn_that_logs_forever_keeps_only_its_end() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn stars_that_keep_each_other_awake_are_stopped() {
-    let ack = "link.received = link.received.max(offset + values.len());";
-    let ack_every_ack = format!("{ack} link.ack_at = Some(now);");
+    let ack = "self.received = self.received.max(end);";
+    let ack_every_ack = format!("{ack} self.ack_at = Some(now);");
     let dir = compile_edit("ping-pong", (ack, &ack_every_ack), STEPPER);
     let args = "test -w broadcast --virtual --bin star --node-count 2 --latency 0";
     let printed = run_command(1, testbed_beside(&dir, args)).printed();
@@ -124,7 +124,7 @@ fn the_log_names_a_field_that_was_renamed_at_one_end() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_trace_without_a_transcript_begins_with_the_reason() {
-    let edit = (r#""delta", &fields"#, r#""gossip", &fields"#);
+    let edit = (r#""delta", fields"#, r#""gossip", fields"#);
     let dir = compile_edit("other-type", edit, STEPPER);
     let stdout = output(testbed_beside(&dir, "trace --bin star")).stdout;
     let (preface, _) = stdout.split_once("   clock").unwrap();
@@ -137,9 +137,9 @@ fn lines_longer_than_a_pipe_holds_change_nothing() {
     let padded = r#"("ack", &{
         let spaces = " ".repeat(1 << 20);
         eprintln!("{spaces}");
-        format!("{spaces}{}", link.received)
+        format!("{spaces}{}", self.ack)
     })"#;
-    let dir = compile_edit("long", (r#"("ack", &link.received)"#, padded), STEPPER);
+    let dir = compile_edit("long", (r#"("ack", &self.ack)"#, padded), STEPPER);
     let stdout = run_command(0, testbed_beside(&dir, "trace --bin star")).stdout;
     assert_eq!(stdout, run(0, "short-lines", "trace --bin star").stdout);
 }
@@ -149,7 +149,7 @@ fn lines_longer_than_a_pipe_holds_change_nothing() {
 fn a_star_in_an_endless_loop_does_not_outlive_the_testbed() {
     // Opening a FIFO waits for its other end, and reading it ends when the writer has gone.
     let hang = r#"let _fifo = std::fs::File::create(std::env::var("FIFO").unwrap()); loop {}"#;
-    let dir = compile_edit("orphan", ("link.ack_at = None;", hang), STEPPER);
+    let dir = compile_edit("orphan", ("self.ack_at = None;", hang), STEPPER);
     let path = dir.join("fifo");
     run_command(0, Command::new("mkfifo").arg(&path));
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use super::{PAGE, Project, TRAP, find_solution};
+use super::{PAGE, Project, TRAP, edit_link, find_solution};
 use crate::pages::read;
 use crate::processes::empty_dir;
 
@@ -12,8 +12,8 @@ const BACKOFF: &str = "A capped backoff";
 const GO_BACK_N: &str = "Send each value once";
 const RESTART: &str = "Survive a restart, without a disk";
 
-const GAP_CHECK: &str = "offset > link.received";
-const HELLO: &str = " || !link.knows_us";
+const GAP_CHECK: &str = "delta.offset > self.received";
+const HELLO: &str = " || !self.knows_us";
 
 /// Stars that lose a value: an exercise, a piece of its solution, and what replaces that piece.
 const WRONG_STARS: [(&str, &str, &str); 11] = [
@@ -23,34 +23,26 @@ const WRONG_STARS: [(&str, &str, &str); 11] = [
     (
         GO_BACK_N,
         GAP_CHECK,
-        "!values.is_empty() && offset > link.received",
+        "!delta.values.is_empty() && delta.offset > self.received",
     ),
     (RESTART, TRAP, ""),
+    (RESTART, "delta.yours != self.epoch", "delta.yours == 0"),
+    (RESTART, "..empty", "received: self.received, ..empty"),
     (
         RESTART,
-        r#"body.count("yours")? != self.epoch"#,
-        r#"body.count("yours")? == 0"#,
-    ),
-    (
-        RESTART,
-        "..Link::default()",
-        "received: link.received, ..Link::default()",
-    ),
-    (
-        RESTART,
-        "link.flush_at = Some(now);",
-        "link.flush_at = (!self.is_hub).then_some(now);",
+        "flush_at: Some(now)",
+        "flush_at: (!self.is_batching || their_epoch > 0).then_some(now)",
     ),
     (RESTART, HELLO, ""),
     (
         RESTART,
         HELLO,
-        " || !link.knows_us && { link.tries += 1; link.tries < 5 }",
+        " || !self.knows_us && { self.tries += 1; self.tries < 5 }",
     ),
     (
         RESTART,
         HELLO,
-        " || !link.knows_us && { link.tries += 1; link.tries < 10 }",
+        " || !self.knows_us && { self.tries += 1; self.tries < 10 }",
     ),
 ];
 
@@ -133,11 +125,11 @@ fn each_wrong_star_leaves_a_short_story_with_a_missing_value() {
 #[ignore = "builds the star's tests: ./run.sh lesson"]
 fn a_panic_shows_its_line_once_and_its_seed_repeats_it() {
     let home = Home::new("panicking-star");
-    let diff = "- link.acked = ack;\n+ link.acked = ack; assert!(ack < 3);";
+    let diff = &edit_link("self.acked = ack;", "self.acked = ack; assert!(ack < 3);");
 
     let [printed, story, traced] = home.fail(diff, "cargo test cluster::random");
     assert_eq!(printed.matches("panicked at").count(), 1, "{printed}");
-    assert!(printed.contains("src/star.rs:"), "{printed}");
+    assert!(printed.contains("src/star/link.rs:"), "{printed}");
     assert_eq!(story.matches(" broadcast ").count(), 3, "{story}");
     assert!(traced.contains("ack < 3"), "{traced}");
 
@@ -150,7 +142,7 @@ fn a_panic_shows_its_line_once_and_its_seed_repeats_it() {
 #[ignore = "builds the star's tests: ./run.sh lesson"]
 fn each_failing_test_keeps_its_own_story_and_its_panic() {
     let home = Home::new("renamed-field");
-    let diff = "- (\"offset\", &link.acked),\n+ (\"seq\", &link.acked),";
+    let diff = &edit_link(r#"("offset", &self.offset),"#, r#"("seq", &self.offset),"#);
 
     let [printed, ..] = home.fail(diff, "cargo test -- cluster a_leaf_sends_a_new_value");
     assert!(printed.contains("ignored: offset is missing"), "{printed}");
@@ -164,7 +156,7 @@ fn each_failing_test_keeps_its_own_story_and_its_panic() {
 #[test]
 #[ignore = "builds the star's tests: ./run.sh lesson"]
 fn the_story_of_a_wrong_read_ends_with_that_read() {
-    let diff = "- link.acked = ack;\n+ link.acked = ack; self.values.clear();";
+    let diff = "# src/star.rs\n+ self.values.clear();\n  for value in link.receive(now, delta) {";
     let [_, story, _] = Home::new("forgetful-star").fail(diff, "cargo test cluster::every_fate");
     assert!(
         story.ends_with("0 broadcast n1 500\n1201 read n1\n"),
@@ -176,8 +168,9 @@ fn the_story_of_a_wrong_read_ends_with_that_read() {
 #[ignore = "builds the star's tests twice: ./run.sh lesson"]
 fn a_star_that_spins_or_sends_huge_lines_is_stopped() {
     let home = Home::new("runaway-star");
-    let spins = "- link.flush_at = None;\n+ link.flush_at = Some(now);";
-    let pads = "- (\"ack\", &link.received),\n+ (\"ack\", &format!(\"{:40000}\", link.received)),";
+    let spins = &edit_link("self.flush_at = None;", "self.flush_at = Some(now);");
+    let padded = r#"("ack", &format!("{:40000}", self.ack)),"#;
+    let pads = &edit_link(r#"("ack", &self.ack),"#, padded);
 
     for (diff, reason) in [(spins, " turns in one second"), (pads, " bytes")] {
         let printed = home.0.run(diff, "cargo test cluster::every_fate");

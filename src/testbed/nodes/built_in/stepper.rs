@@ -32,7 +32,7 @@ macro_rules! files {
 /// The files that `examples` writes. In the testbed, an edit of one would mean a minute's build.
 #[cfg(feature = "project")]
 const PROJECT: &str = files! {
-    "src/star.rs" "src/star/json.rs" "src/star/message.rs" "src/star/stdio.rs"
+    "src/star.rs" "src/star/link.rs" "src/star/json.rs" "src/star/message.rs" "src/star/stdio.rs"
     "tests/star/main.rs" "tests/star/cluster.rs" "tests/star/json.rs" "tests/star/message.rs"
     "tests/star/protocol.rs" "tests/star/stdio.rs"
     "tests/star/shrink.rs" "tests/star/simulator.rs" "tests/star/story.rs"
