@@ -2,7 +2,7 @@
 //!
 //! | file | what it tests |
 //! |---|---|
-//! | `protocol.rs` | `star.rs`: one node, in timelines of messages. Start here. |
+//! | `protocol.rs` | `star.rs` and `star/link.rs`: one node, in timelines of messages. Start here. |
 //! | `cluster.rs` | the star's promises, with several nodes on a faulty network |
 //! | `message.rs` | `star/message.rs`: requests, replies, errors and values |
 //! | `json.rs` | `star/json.rs`: the parser and the writer |
