@@ -3,7 +3,7 @@
 use std::fs::OpenOptions;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::nodes::built_in;
 use crate::support::failure::{Failure, with_path};
@@ -65,11 +65,15 @@ pub fn main(dir: &Path) -> Result<String, Failure> {
     let lesson = FILES.iter().map(|(name, text)| (dir.join(name), *text));
 
     let (mut written, mut kept) = (0, 0);
+    let mut changed = Vec::new();
     for (path, text) in lesson.chain(project) {
         if write_new(&path, text).map_err(Failure::cannot("write the examples"))? {
             written += 1;
         } else {
             kept += 1;
+            if path.starts_with(dir.join("star/src")) && !has_same_lines(&path, text) {
+                changed.push(path);
+            }
         }
     }
 
@@ -80,9 +84,26 @@ pub fn main(dir: &Path) -> Result<String, Failure> {
     };
     let (dir, readme) = (dir.display(), dir.join("star/README.md"));
     let readme = readme.display();
+    let changed = describe_changed(&changed);
     Ok(format!(
-        "Wrote {written} to {dir}{kept}\nFor the star, see {readme}\n"
+        "Wrote {written} to {dir}{kept}\n{changed}For the star, see {readme}\n"
     ))
+}
+
+fn has_same_lines(path: &Path, text: &str) -> bool {
+    std::fs::read_to_string(path).is_ok_and(|found| found.lines().eq(text.lines()))
+}
+
+/// Names the star's sources that were edited, or written by another version.
+fn describe_changed(paths: &[PathBuf]) -> String {
+    let mut text = String::new();
+    for path in paths {
+        text += &format!("Kept {}, which differs from ours\n", path.display());
+    }
+    if !paths.is_empty() {
+        text += "The lesson's diffs need our star; write it to a fresh directory\n";
+    }
+    text
 }
 
 /// Writes a file unless it exists, and says whether it did.
@@ -140,6 +161,21 @@ mod tests {
             let summary = main(dir).unwrap();
             summary.assert_starts_with("Wrote 1 file to ");
             assert_eq!(fs::read_to_string(script).unwrap(), "mine");
+            summary.assert_lacks("fresh directory");
         });
+    }
+
+    #[test]
+    fn names_each_source_of_the_star_that_differs() {
+        for [edited, intact] in [["star.rs", "star/link.rs"], ["star/link.rs", "star.rs"]] {
+            in_scratch_dir(|dir| {
+                main(dir).unwrap();
+                fs::write(dir.join("star/src").join(edited), "mine").unwrap();
+
+                let summary = main(dir).unwrap();
+                summary.assert_contains_all(&[edited, "fresh directory"]);
+                summary.assert_lacks(intact);
+            });
+        }
     }
 }
