@@ -17,6 +17,7 @@ fn the_star_gets_the_same_partitions_and_its_own_directory() {
     let mut command = installed(&dir, "partition --virtual");
     let stdout = run_command(0, command.env("MAELSTROM", "/bin/false")).stdout;
     assert!(stdout.lines().count() < 24, "too long:\n{stdout}");
+    stdout.assert_contains_all(&["minimal node", "full node"]);
     stdout.assert_ends_with("-star/report.html\n        store/latest/report.html\n");
 
     let run = dir.join("store/latest").canonicalize().unwrap();

@@ -117,12 +117,13 @@ fn mode(options: &Options) -> String {
 pub fn headline(options: &Options, layout: Layout) -> String {
     let program = options.nodes.bin.as_ref().and_then(|bin| bin.file_name());
     let program = program.unwrap_or("hubcast".as_ref()).display();
-    describe_run(options, &format!(" running {program}"), layout)
+    describe_run(options, &format!(" running {program}"), layout) + "\n"
 }
 
 /// The same for a run of both hubcast and the star, which the table below it names.
 pub fn headline_for_both_nodes(options: &Options, layout: Layout) -> String {
-    describe_run(options, "", layout)
+    let columns = layout.sentence("columns: star is the minimal node, hubcast is the full node");
+    describe_run(options, "", layout) + &columns + "\n"
 }
 
 /// A headline in which `program` follows the number of nodes.
@@ -173,7 +174,7 @@ fn describe_run(options: &Options, program: &str, layout: Layout) -> String {
 
     let last = parts.len() - 1;
     parts[last] += &format!(" ({})", mode(options));
-    layout.list(&parts) + "\n"
+    layout.list(&parts)
 }
 
 #[cfg(test)]
