@@ -1,8 +1,9 @@
 //! Plays a story on real stars in memory, by the testbed's rules, so that `trace` shows the same run:
 //!
 //! - A fault hits a message as it is sent, but a cut drops it as it arrives.
-//! - At one instant, deadlines come first, until one sends a message. The story's events and the
-//!   arrivals follow, and whatever reaches a node together shares a turn.
+//! - Nodes whose deadlines coincide wake one by one. Once one of them has sent a message, that
+//!   instant's events and arrivals happen, and only then do the others wake.
+//! - Whatever reaches a node at one instant shares a turn.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
