@@ -9,6 +9,7 @@ use super::child::{Assignment, Child, Summary, merge_screens, notes_width};
 use super::{check_for_signal, job, note_whose_node, open_run_dir, print, print_error};
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
+use crate::recording::cleanup;
 use crate::report::summary::{Layout, settings};
 use crate::run::options::{Job, Options};
 use crate::run::result::Outcome;
@@ -66,10 +67,12 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
         return Err(job::repeat_optimised(hubcast, dir, layout));
     }
 
-    // Scripts read the verdict from `store/latest`.
+    // Scripts read the verdict from `store/latest`, and `trace` follows the same run.
     let is_star_worse = !star.exits_successfully
         && (hubcast.exits_successfully() || star.outcome > hubcast.outcome());
     let latest = if is_star_worse {
+        // This fails if the star's run never began, and then there is nothing to trace.
+        let _ = std::fs::write(star_dir.path.join(cleanup::WORSE), "");
         if let Some(warning) = dir.move_links_to_star() {
             print_error(&warning);
         }

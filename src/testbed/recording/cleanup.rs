@@ -19,7 +19,7 @@ use std::sync::Mutex;
 use crate::nodes::locked;
 
 /// The files that the testbed writes to the top level of a run's directory.
-const OWN_FILES: [&str; 13] = [
+const OWN_FILES: [&str; 14] = [
     "frontier.svg",
     "history.edn",
     "history.jsonl",
@@ -33,7 +33,11 @@ const OWN_FILES: [&str; 13] = [
     "story.svg",
     ENTRY,
     NODE_FILES,
+    WORSE,
 ];
+
+/// Marks a run of the star that went worse than hubcast's beside it, and so stands for both.
+pub const WORSE: &str = ".worse";
 
 /// Describes the run for the list of runs.
 pub const ENTRY: &str = ".entry.json";

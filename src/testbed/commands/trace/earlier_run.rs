@@ -150,9 +150,9 @@ fn collect_runs(dir: &Path, depth: usize, runs: &mut Vec<(SystemTime, PathBuf)>)
         let is_ignored = IGNORED_COMMANDS.iter().any(|name| child.ends_with(name));
         let is_of_star = child.to_string_lossy().ends_with(cleanup::STAR_SUFFIX);
         if !is_ignored && !is_of_star {
-            // Of two runs side by side, hubcast's counts, unless only the star has failed.
+            // Of two runs side by side, hubcast's counts, unless the star's went worse.
             let of_star = cleanup::star_directory(&child);
-            let is_star_worse = has_failed(&of_star) && !has_failed(&child);
+            let is_star_worse = of_star.join(cleanup::WORSE).exists();
             let run = if is_star_worse { of_star } else { child };
             collect_runs(&run, depth - 1, runs);
         }
