@@ -143,7 +143,8 @@ impl Node for SteppedStar {
             ))
         } else if self.idle_turns >= MAX_IDLE_TURNS {
             let text = "never sleeps, so virtual time cannot pass: it keeps calling `poll` with a \
-                        timeout of zero, as when it has a deadline that is always due";
+                        timeout of zero, as when it has a deadline that is always due, or \
+                        rounds a wait of under 1 ms down";
             Some(text.into())
         } else if self.turns >= MAX_TURNS {
             Some(format!(
