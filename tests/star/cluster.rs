@@ -1,5 +1,6 @@
 //! Real stars on a faulty network in memory. Whatever it does to their messages, they promise that:
 //!
+//! - each request gets one reply, in the same turn;
 //! - a read has every value that the node has accepted or shown before, once, and invents none;
 //! - every value is at every node within 10 s of the last fault;
 //! - soon after that, every node sleeps.
@@ -71,6 +72,7 @@ fn expect_spread(simulator: &mut Simulator) {
     let all = Values::from_iter(known.iter().flatten().cloned());
     for (node, values) in known.iter().enumerate() {
         if let Some(value) = all.difference(values).next() {
+            simulator.has_missing_value = true;
             panic!("n{node} lacks the value {value}, {SPREAD_WITHIN} ms after the last fault");
         }
     }
@@ -78,10 +80,10 @@ fn expect_spread(simulator: &mut Simulator) {
 
 fn expect_sleep(simulator: &mut Simulator) {
     expect_true_reads(simulator, SLEEP_WITHIN);
-    assert!(
-        simulator.is_asleep(),
-        "a node is still awake long after the last fault"
-    );
+
+    if let Some((node, reason)) = simulator.find_awake() {
+        panic!("n{node} is still awake {SLEEP_WITHIN} ms after the last fault: {reason}");
+    }
 }
 
 /// Checks every reply until all has been calm for `patience`. Returns the values of each node.

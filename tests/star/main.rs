@@ -8,8 +8,21 @@
 //! | `json.rs` | `star/json.rs`: the parser and the writer |
 //! | `stdio.rs` | `star/stdio.rs` and `main`: the real process, over sockets |
 //!
-//! `cluster.rs` draws its runs as stories (`story.rs`), which `simulator.rs` plays and `shrink.rs`
-//! shortens if they fail.
+//! The other files support them:
+//!
+//! | file | what it has |
+//! |---|---|
+//! | `timeline.rs` | one star on a simulated clock |
+//! | `wire.rs` | messages as typed values |
+//! | `grammar.rs` | samples of valid and invalid JSON |
+//! | `story.rs` | a cluster's run as a list of events, a *story* |
+//! | `simulator.rs` | the network on which a story is played |
+//! | `shrink.rs` | the search for a shorter story that fails in the same way |
+//! | `quiet.rs` | what silences all runs but the last |
+
+// This comes first, so that the star gets its macros.
+#[macro_use]
+mod quiet;
 
 #[path = "../../src/star.rs"]
 #[allow(unused)] // No test calls `main`.

@@ -1,11 +1,10 @@
 //! Shrinks a story that breaks a promise, and hands it over to `trace` and `play`.
 
-use std::cell::RefCell;
 use std::fs;
-use std::panic::{self, AssertUnwindSafe};
+use std::panic;
 use std::path::Path;
-use std::sync::Once;
 
+use crate::quiet::{Panic, catch_quietly};
 use crate::simulator::Simulator;
 use crate::story::{Event, Ms, Route, Story};
 
@@ -30,7 +29,7 @@ pub fn check(name: &str, story: &Story, promise: Promise) -> Vec<Route> {
     }
 
     let run = shrink(run, promise);
-    // Replay it aloud, for the panic's usual line and backtrace.
+    // Replay it aloud, for the star's log, and the panic's usual line and backtrace.
     let _ = panic::catch_unwind(|| simulate(&mut Simulator::default(), &run.story, promise));
     run.report(name);
     panic::resume_unwind(Box::new(()))
@@ -43,6 +42,14 @@ fn simulate(simulator: &mut Simulator, story: &Story, promise: Promise) {
 
 /// Removes halves of the story, then quarters and so on, as long as it still panics in the same place.
 fn shrink(mut best: Run, promise: Promise) -> Run {
+    // One run can use up the budget, so first remove what was still to come when it failed.
+    let mut past = best.story.clone();
+    past.events.retain(|(time, _)| *time <= best.simulator.now);
+    let run = Run::play(past, promise);
+    if run.place() == best.place() {
+        best = run;
+    }
+
     let mut turns = 0;
     let mut size = best.story.events.len();
     loop {
@@ -91,24 +98,39 @@ impl Run {
     }
 
     /// Prints why the nodes have ignored any messages, then the story, and why it failed.
-    fn report(self, name: &str) {
-        let (mut story, now) = (self.story, self.simulator.now);
+    fn report(&self, name: &str) {
         for (reason, lines) in self.simulator.ignored.iter().take(SHOWN) {
             let (count, (time, line)) = (lines.len(), &lines[0]);
             println!("ignored: {reason} ({count} in all, beginning with this)\n{time:6} ms {line}");
         }
 
-        // Unlike the tests, `trace` reads only on request, and does not wait for a drop to happen.
-        let last_event = story.timeline().pop();
-        if let Some(node) = self.simulator.checked {
-            story.add(now + 1, Event::Read(node));
-        } else if last_event.is_none_or(|(time, _)| now > time + TRACE_WAITS) {
-            story.add(now, Event::End);
-        }
-
-        let reason = self.panic.expect("the run has failed").reason;
+        let reason = &self.panic.as_ref().expect("the run has failed").reason;
+        let (story, now) = (self.story_for_trace(reason), self.simulator.now);
         println!("\n{story}\nfailed at {now} ms: {reason}\n");
         save(&story, name);
+    }
+
+    /// The story, with the events that `trace` needs to show the failure.
+    fn story_for_trace(&self, reason: &str) -> Story {
+        let (mut story, mut end) = (self.story.clone(), self.simulator.now);
+
+        // Unlike the tests, `trace` reads only on request.
+        if let Some(node) = self.simulator.checked {
+            end += 1;
+            story.add(end, Event::Read(node));
+        }
+        let last_event = story.timeline().pop().map_or(0, |(time, _)| time);
+
+        // `expect all` finds a missing value, but could print PASS after any other failure.
+        if !self.simulator.has_missing_value {
+            story.add(end, Event::Say(reason.replace('\n', " ").leak()));
+        }
+
+        // `trace` does not wait for a drop to happen, so it could stop before the test did.
+        if end > last_event + TRACE_WAITS {
+            story.add(end, Event::End);
+        }
+        story
     }
 }
 
@@ -127,36 +149,4 @@ fn save(story: &Story, name: &str) {
     for command in ["trace", "play"] {
         println!("  {program} {command} {path} --bin {star}");
     }
-}
-
-struct Panic {
-    /// The file and line, which tell one kind of failure from another.
-    place: String,
-    reason: String,
-}
-
-/// Catches a panic without printing it. All threads share the hook, so it passes on those of others.
-fn catch_quietly(action: impl FnOnce()) -> Option<Panic> {
-    thread_local! {
-        /// Is `Some` while this thread is quiet.
-        static PLACE: RefCell<Option<String>> = const { RefCell::new(None) };
-    }
-    static HOOK: Once = Once::new();
-    HOOK.call_once(|| {
-        let print = panic::take_hook();
-        panic::set_hook(Box::new(move |info| match PLACE.take() {
-            Some(_) => PLACE.set(info.location().map(ToString::to_string)),
-            None => print(info),
-        }));
-    });
-
-    PLACE.set(Some(String::new()));
-    let result = panic::catch_unwind(AssertUnwindSafe(action));
-    let place = PLACE.take().unwrap_or_default();
-
-    let error = result.err()?;
-    let formatted = error.downcast_ref::<String>().map(String::as_str);
-    let reason = formatted.or(error.downcast_ref::<&str>().copied());
-    let reason = reason.unwrap_or("a panic").into();
-    Some(Panic { place, reason })
 }

@@ -52,9 +52,13 @@ pub struct Simulator {
     faults: BTreeMap<Route, Vec<(usize, Fault)>>,
     cut_off: Option<usize>,
     last_msg_id: usize,
+    /// The type of the reply that each request awaits, by node and `msg_id`.
+    awaited: BTreeMap<(usize, usize), &'static str>,
     seen: VecDeque<(usize, Seen)>,
     /// The node whose reply is being checked.
     pub checked: Option<usize>,
+    /// Whether the run has ended without a value at some node.
+    pub has_missing_value: bool,
     /// The route of each message since the story began.
     pub sent: Vec<Route>,
     /// How many turns there have been in each second. Each arrival counts as one.
@@ -70,11 +74,15 @@ impl Simulator {
     pub fn begin(&mut self, story: &Story) {
         self.stars.resize_with(story.nodes, Star::default);
         for node in 0..story.nodes {
-            self.set_up(node, &wire::init(&format!("n{node}"), story.nodes));
+            self.set_up(
+                node,
+                &wire::init(&format!("n{node}"), story.nodes),
+                "init_ok",
+            );
         }
         let topology = wire::topology(story.nodes);
         for node in 0..story.nodes {
-            self.set_up(node, &topology);
+            self.set_up(node, &topology, "topology_ok");
         }
         while self.transmit_next() {}
         self.sent.clear();
@@ -94,9 +102,16 @@ impl Simulator {
         self.seen.pop_front()
     }
 
-    /// Whether no node has a deadline, and no message is in flight.
-    pub fn is_asleep(&self) -> bool {
-        self.queue.is_empty() && self.next_deadline().is_none()
+    /// A node that has a deadline or a message in flight, and which of the two it is.
+    pub fn find_awake(&self) -> Option<(usize, String)> {
+        if let Some((time, node)) = self.next_deadline() {
+            return Some((node, format!("its next deadline is at {time} ms")));
+        }
+
+        match self.queue.values().flatten().next()? {
+            Queued::Arrival((src, dest), _) => Some((*src, format!("it has just sent to n{dest}"))),
+            Queued::Event(_) => unreachable!("the story is over"),
+        }
     }
 
     /// Moves the clock to the next deadline or event, and runs it. Returns false at the `end`.
@@ -143,7 +158,7 @@ impl Simulator {
     fn perform(&mut self, event: Event) {
         match event {
             Event::Broadcast { node, value } => {
-                let line = self.request(node, &wire::broadcast(value));
+                let line = self.request(node, &wire::broadcast(value), "broadcast_ok");
                 self.add_input(node, line);
                 self.seen.push_back((node, Seen::Write(value.to_string())));
             }
@@ -153,7 +168,7 @@ impl Simulator {
             Event::Cut { node, .. } => self.cut_off = Some(node),
             Event::Heal => self.cut_off = None,
             Event::Restart(node) => self.restart(node),
-            Event::Read(_) | Event::End => unreachable!("these events are only for `trace`"),
+            Event::Read(_) | Event::Say(_) | Event::End => unreachable!("only for `trace`"),
         }
     }
 
@@ -165,18 +180,20 @@ impl Simulator {
 
         // `init` may read the wall clock, which must have moved on.
         std::thread::sleep(Duration::from_millis(1));
-        self.set_up(node, &wire::init(&format!("n{node}"), self.stars.len()));
+        let init = wire::init(&format!("n{node}"), self.stars.len());
+        self.set_up(node, &init, "init_ok");
     }
 
     // The nodes
 
-    fn request(&mut self, node: usize, fields: &str) -> String {
+    fn request(&mut self, node: usize, fields: &str, reply: &'static str) -> String {
         self.last_msg_id += 1;
+        self.awaited.insert((node, self.last_msg_id), reply);
         wire::request(&format!("n{node}"), self.last_msg_id, fields)
     }
 
-    fn set_up(&mut self, node: usize, fields: &str) {
-        let line = self.request(node, fields);
+    fn set_up(&mut self, node: usize, fields: &str, reply: &'static str) {
+        let line = self.request(node, fields, reply);
         self.count_turn();
         self.run_turn(node, vec![line]);
     }
@@ -191,7 +208,7 @@ impl Simulator {
 
     fn handle_inputs(&mut self) {
         for (node, mut lines) in mem::take(&mut self.inputs) {
-            lines.push(self.request(node, wire::READ));
+            lines.push(self.request(node, wire::READ, "read_ok"));
             self.run_turn(node, lines);
         }
     }
@@ -225,10 +242,26 @@ impl Simulator {
                 let route = (node, dest.parse().expect(line));
                 self.outbox.push_back((route, line.into()));
             } else {
-                let reply = Body::decode(message.body).expect(line);
-                self.seen.push_back((node, Seen::Reply(reply)));
+                self.take_reply(node, message, line);
             }
         }
+
+        if let Some((_, reply)) = self.awaited.iter().find(|((asked, _), _)| *asked == node) {
+            panic!("n{node} does not reply to a request with {reply}");
+        }
+    }
+
+    fn take_reply(&mut self, node: usize, message: Message<'_>, line: &str) {
+        let msg_id = message.body.count("in_reply_to").expect(line);
+        let awaited = self.awaited.remove(&(node, msg_id));
+        let kind = message.body.text("type").expect(line);
+        assert!(
+            message.dest == "c1" && (awaited == Some(kind) || kind == "error"),
+            "n{node} sends a reply that no request awaits: {line}"
+        );
+
+        let reply = Body::decode(message.body).expect(line);
+        self.seen.push_back((node, Seen::Reply(reply)));
     }
 
     // The network

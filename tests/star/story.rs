@@ -46,6 +46,8 @@ pub enum Event {
     /// Only [`Story::timeline`] adds this, so that shrinking cannot leave a cut without its end.
     Heal,
     Restart(usize),
+    /// Why the test has failed. This takes the place of `expect all`.
+    Say(&'static str),
     End,
 }
 
@@ -106,7 +108,7 @@ impl Display for Story {
         writeln!(out, "# {}\nnodes {}", self.title, self.nodes)?;
         if self.has(|event| matches!(event, Event::Restart(_))) {
             writeln!(out, "{RESTART_NOTE}")?;
-        } else if self.has(|event| matches!(event, Event::Broadcast { .. })) {
+        } else if !self.has(|event| matches!(event, Event::Say(_))) {
             writeln!(out, "expect all")?;
         }
 
@@ -118,6 +120,7 @@ impl Display for Story {
                 Event::Cut { node, .. } => format!("cut n{node}"),
                 Event::Heal => "heal".into(),
                 Event::Restart(node) => format!("kill n{node}\n{time} start n{node}"),
+                Event::Say(reason) => format!("say The test fails: {reason:.200}"),
                 Event::End => "end".into(),
             };
             writeln!(out, "{time} {words}")?;

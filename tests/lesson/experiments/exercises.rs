@@ -159,7 +159,7 @@ fn the_story_of_a_wrong_read_ends_with_that_read() {
     let diff = "# src/star.rs\n+ self.values.clear();\n  for value in link.receive(now, delta) {";
     let [_, story, _] = Home::new("forgetful-star").fail(diff, "cargo test cluster::every_fate");
     assert!(
-        story.ends_with("0 broadcast n1 500\n1201 read n1\n"),
+        story.contains("0 broadcast n1 500\n1201 read n1\n1201 say "),
         "{story}"
     );
 }
@@ -176,5 +176,38 @@ fn a_star_that_spins_or_sends_huge_lines_is_stopped() {
         let printed = home.0.run(diff, "cargo test cluster::every_fate");
         let verdict = printed.lines().find(|it| it.starts_with("failed at "));
         assert!(verdict.is_some_and(|it| it.ends_with(reason)), "{printed}");
+    }
+}
+
+#[test]
+#[ignore = "builds the star's tests: ./run.sh lesson"]
+fn a_sleepless_star_gets_no_pass_and_logs_only_its_replay() {
+    let only_new = "if dbg!(end) > self.received { eprintln!(\"new\");";
+    let diff = edit_link("if !values.is_empty() {", only_new);
+    let [printed, story, traced] = Home::new("sleepless-star").fail(&diff, "cargo test asleep");
+
+    let (_, reason) = story.split_once(" say ").expect(&story);
+    assert!(reason.contains("n1 ") && reason.contains("deadline"));
+    assert!(
+        traced.contains("awake") && !traced.contains("PASS"),
+        "{traced}"
+    );
+
+    for log in ["] end = ", "\nnew\n"] {
+        assert!((1..40).contains(&printed.matches(log).count()), "{printed}");
+    }
+}
+
+#[test]
+#[ignore = "builds the star's tests three times: ./run.sh lesson"]
+fn a_missing_repeated_or_mistyped_reply_fails() {
+    let home = Home::new("rude-star");
+    let reply = r#"message.reply(out, &self.id, "broadcast_ok", &[]);"#;
+
+    for wrong in ["", &reply.repeat(2), &reply.replace("broadcast", "init")] {
+        let diff = format!("# src/star.rs\n- {reply}\n+ {wrong}");
+        let [_, story, traced] = home.fail(&diff, "cargo test cluster::every_fate");
+        assert!(story.contains(" reply "), "{story}");
+        assert!(!traced.contains("PASS"), "{traced}");
     }
 }
