@@ -134,6 +134,22 @@ fn a_star_that_never_acks_passes_with_a_warning() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
+fn the_story_for_ports_ends_in_silence_only_without_their_bugs() {
+    let story = quote(root().join("src/lesson/stories/port.story"));
+    let args = format!("trace {story} --bin star");
+    run(0, "port", &args).stdout.assert_contains("silence");
+
+    let takes_stale_acks = ("ack <= self.acked || ", "");
+    let ignores_duplicates = ("!values.is_empty()", "end > self.received");
+    for (edit, status) in [(takes_stale_acks, 1), (ignores_duplicates, 0)] {
+        let dir = compile_edit("port", edit, STEPPER);
+        let stdout = run_command(status, testbed_beside(&dir, &args)).stdout;
+        stdout.assert_lacks("silence");
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn both_correct_nodes_pass_without_a_warning() {
     for seed in full_or_reduced(1..=20, 2..=3) {
         let args = format!("partition --virtual --seed {seed}");
