@@ -100,8 +100,6 @@ impl Case {
                 node,
                 period,
                 is_final,
-                overdue: None,
-                last_message: None,
             });
         }
         if !self.kind.may_be_slowness() {
@@ -318,8 +316,6 @@ fn stalls_explain_a_short_timeout_despite_an_ordinary_error() {
             node: 0,
             period,
             is_final: false,
-            overdue: None,
-            last_message: None,
         });
         let options = parse_run("test -w lin-kv --node-count 1 --bin ./node");
         RunResult::new(&options, counts, Verdict::default())

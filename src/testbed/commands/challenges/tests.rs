@@ -471,8 +471,6 @@ fn a_busy_machine_earns_a_repeat_for_timeouts_but_not_for_a_loss() {
                 node: 0,
                 period,
                 is_final: true,
-                overdue: None,
-                last_message: None,
             });
             let mut verdict = Verdict::default();
             verdict

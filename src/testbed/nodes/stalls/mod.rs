@@ -42,7 +42,7 @@ pub const MARGIN: Duration = Duration::from_millis(10);
 pub const SUSPENSION: Duration = Duration::from_millis(500);
 
 /// A request must be held up for this long before the machine can be blamed for its timeout, unless
-/// that is [very short](explains_timeout), or the reply was late by less.
+/// that is [very short](explains_timeout).
 pub const LONG_DELAY: Duration = Duration::from_secs(1);
 
 /// How many stalls can add up in one value or request: a value crosses two links and is read once.
@@ -78,7 +78,7 @@ impl Stall {
     }
 
     /// Whether it may have held up any of these nodes during `period`.
-    pub fn concerns(&self, nodes: &[usize], period: &Range<Instant>) -> bool {
+    fn concerns(&self, nodes: &[usize], period: &Range<Instant>) -> bool {
         let is_on_the_way = self.node.is_none_or(|node| nodes.contains(&node));
         is_on_the_way && period.start < self.end && self.start() < period.end
     }

@@ -548,8 +548,6 @@ fn a_timeout_is_inconclusive_only_if_the_machine_held_it_up() {
             node: 0,
             period,
             is_final,
-            overdue: None,
-            last_message: None,
         });
         verdict
             .problems
@@ -593,8 +591,6 @@ fn delayed_run() -> ExplainedRun {
         node: 0,
         period,
         is_final: false,
-        overdue: None,
-        last_message: None,
     });
     counts
         .problems
@@ -651,8 +647,6 @@ fn a_logged_exception_is_a_warning_only_if_a_request_timed_out() {
             node: 0,
             period: Instant::from_millis(1000)..Instant::from_millis(6000),
             is_final: false,
-            overdue: None,
-            last_message: None,
         };
         let mut run = result(400, &Options::new(Job::Test));
         run.result.counts.timeouts = vec![timeout; timeouts];
@@ -661,40 +655,6 @@ fn a_logged_exception_is_a_warning_only_if_a_request_timed_out() {
         assert!(run.passes());
         assert_eq!(run.text().matches(exception).count(), warnings, "{log}");
     }
-}
-
-#[test]
-fn brief_stalls_excuse_a_reply_that_is_late_by_no_more_than_their_sum() {
-    let at = Instant::from_millis;
-    let is_excused = |late_by: Option<u64>, nodes: &[Option<usize>], count: u64, length| {
-        let mut run = delayed_run();
-        let counts = &mut run.result.counts;
-        counts.backlogs.clear();
-        counts.timeouts[0].period = at(1000)..at(6000);
-        counts.timeouts[0].overdue = late_by.map(|ms| at(6000)..at(6000 + ms));
-        counts.timeouts[0].last_message = Some(at(4900));
-        let stalls_of = |&node| (0..count).map(move |nth| stall(node, 2000 + 400 * nth, length));
-        counts.stalls = nodes.iter().flat_map(stalls_of).collect();
-        run.outcome() == Outcome::Inconclusive
-    };
-
-    for nodes in [&[None][..], &[Some(0)], &[None, Some(0)]] {
-        assert!(is_excused(Some(1600), nodes, 8, 200));
-        assert!(!is_excused(Some(1601), nodes, 8, 200));
-        assert!(!is_excused(None, nodes, 8, 200), "it never replied");
-        assert!(!is_excused(Some(1), nodes, 3, 20), "any machine has these");
-    }
-    assert!(is_excused(Some(2000), &[Some(0)], 10, 200));
-    assert!(
-        !is_excused(Some(2000), &[None], 10, 200),
-        "the last two held up no message"
-    );
-    assert!(!is_excused(Some(300), &[Some(1)], 8, 200));
-    assert!(is_excused(Some(300), &[Some(0)], 1, 600));
-    assert!(
-        !is_excused(Some(300), &[None], 1, 600),
-        "a suspension has postponed the timeout"
-    );
 }
 
 #[test]

@@ -91,8 +91,7 @@ pub struct Abandoned {
 /// Why a request's outcome is unknown.
 #[derive(Clone, Copy, Debug)]
 pub enum Doubt {
-    /// It timed out, and has this index among the counts' timeouts.
-    Timeout(usize),
+    Timeout,
     /// The reply was an indefinite error, or had the wrong type.
     Reply,
 }

@@ -54,22 +54,11 @@ impl Engine<'_> {
             self.dispatch_reply(now, src, id, body)?;
         }
 
-        let request = id.and_then(|id| self.clients.abandoned.get(&id).copied());
-        if let Some(timeout) = self.find_timeout(request) {
-            timeout.overdue.get_or_insert(timeout.period.end..now);
-        }
         if was_closed {
+            let request = id.and_then(|id| self.clients.abandoned.get(&id).copied());
             self.handle_late_reply(now, src, address, request, body)?;
         }
         Ok(())
-    }
-
-    /// The timeout for which `request` was abandoned, if it had one.
-    fn find_timeout(&mut self, request: Option<Abandoned>) -> Option<&mut Timeout> {
-        match request?.doubt {
-            Doubt::Timeout(index) => self.counts.timeouts.get_mut(index),
-            Doubt::Reply => None,
-        }
     }
 
     /// Passes a reply that names the request `id` to whoever uses that request's address.
@@ -358,13 +347,10 @@ impl Engine<'_> {
         // Skip that if another node is already ignored, which may itself have delayed the reply.
         let is_first_ignored_node = self.counts.unread_nodes.is_empty();
         if is_first_ignored_node {
-            let timeout = self.find_timeout(request).cloned();
             self.counts.late_reply = request.map(|request| Timeout {
                 node,
                 period: request.sent..now,
                 is_final: false,
-                overdue: timeout.as_ref().map(|it| it.period.end..now),
-                last_message: timeout.and_then(|it| it.last_message),
             });
         }
 
@@ -403,10 +389,10 @@ impl Engine<'_> {
 
         let was_paused = !self.faults.slots[node].was_up_since(request.sent);
         let when = match request.doubt {
-            Doubt::Timeout(_) if was_paused => {
+            Doubt::Timeout if was_paused => {
                 "when the client had already given up (a pause delayed the reply)"
             }
-            Doubt::Timeout(_) => "when the client had already given up",
+            Doubt::Timeout => "when the client had already given up",
             Doubt::Reply => "but its first reply had made that client close",
         };
 

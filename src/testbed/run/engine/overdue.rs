@@ -7,7 +7,6 @@ use super::replies::type_of;
 use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
 use crate::nodes::Overdue;
 use crate::nodes::stalls::{LONG_DELAY, time_held_up};
-use crate::run::result::{Timeout, explains_lateness};
 use crate::support::failure::{Failure, FailureKind};
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -37,19 +36,8 @@ impl Engine<'_> {
 
         if overdue != Overdue::Silent {
             let sent = Instant::ZERO + (due - Instant::ZERO).saturating_sub(timeout);
-            let stalls = self.host.stalls();
-            let mut is_held_up = time_held_up(&stalls, &[node], &(sent..due)) >= LONG_DELAY;
-            if let Overdue::Late(by) = overdue {
-                let timeout = Timeout {
-                    node,
-                    period: sent..due,
-                    is_final: false,
-                    overdue: Some(due..due + by),
-                    last_message: self.counts.last_message,
-                };
-                is_held_up |= explains_lateness(&stalls, &timeout);
-            }
-            failure.was_stalled = is_held_up && !self.has_own_reason(node);
+            let held_up = time_held_up(&self.host.stalls(), &[node], &(sent..due));
+            failure.was_stalled = held_up >= LONG_DELAY && !self.has_own_reason(node);
         }
         Some(overdue)
     }

@@ -348,15 +348,12 @@ impl Engine<'_> {
         let node = self.clients.node_of(client);
         let is_final = self.phase == Phase::Final;
 
-        let doubt = Doubt::Timeout(self.counts.timeouts.len());
         self.counts.timeouts.push(Timeout {
             node,
             period: operation.begun.time..now,
             is_final,
-            overdue: None,
-            last_message: self.counts.last_message,
         });
-        self.count_timeout(operation, doubt, unmatched.as_deref());
+        self.count_timeout(operation, unmatched.as_deref());
 
         // Without its final reply, a node's state goes unchecked, so note a problem.
         if is_final {
@@ -372,7 +369,7 @@ impl Engine<'_> {
     }
 
     /// Counts an operation's timeout, and abandons the operation if its outcome is unknown.
-    fn count_timeout(&mut self, operation: &Operation, doubt: Doubt, unmatched: Option<&str>) {
+    fn count_timeout(&mut self, operation: &Operation, unmatched: Option<&str>) {
         let counts = self.counts.of(operation.kind);
         counts.timeouts += 1;
         if counts.unmatched.is_none() {
@@ -380,9 +377,9 @@ impl Engine<'_> {
         }
 
         if Setback::Timeout.fails(operation) {
-            self.note_abandoned(operation, doubt);
+            self.note_abandoned(operation, Doubt::Timeout);
         } else {
-            self.abandon(operation, doubt);
+            self.abandon(operation, Doubt::Timeout);
         }
     }
 

@@ -180,10 +180,6 @@ pub struct Timeout {
     pub period: Range<Instant>,
     /// Whether the request was a final one.
     pub is_final: bool,
-    /// From when the client gave up until the reply came, if it did.
-    pub overdue: Option<Range<Instant>>,
-    /// When the last message between servers was sent before the client gave up.
-    pub last_message: Option<Instant>,
 }
 
 #[derive(Clone, Debug, Default)]

@@ -26,7 +26,6 @@ pub use counts::{Counts, Fault, KindCounts, Recovery, Timeout};
 pub use findings::{describe_excesses, find_silence, find_unusable_replies};
 pub use outcome::{Check, Metric, Outcome};
 pub use ranking::{Finding, Ranked, Ranking, Source};
-pub use stall_effect::explains_lateness;
 pub use stalls::Delays;
 
 /// The quantiles in [`RunResult::stable_latency`].

@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::Timeout;
-use crate::nodes::stalls::{MARGIN, MAX_STALLS_MET, SUSPENSION, Stall};
+use crate::nodes::stalls::{MAX_STALLS_MET, Stall};
 use crate::run::options::Options;
 use crate::workloads::{StableItem, quantile};
 
@@ -23,10 +22,6 @@ const NOTICEABLE_STALL: Duration = Duration::from_millis(250);
 
 /// Briefer stalls distort the figures once they add up to this share of the time limit.
 const NOTICEABLE_SHARE: f64 = 0.1;
-
-/// Less than this explains no late reply. Any machine has such stalls, and a node whose own timeout
-/// equals the client's is always late by very little.
-const MIN_HOLD_UP: Duration = Duration::from_millis(100);
 
 /// What a run's stalls can have done to its values.
 #[derive(Clone, Debug, PartialEq)]
@@ -98,9 +93,9 @@ impl StallEffect {
 
     /// A value's latency, less the time for which anything stalled while it spread.
     fn subtract_stalls(&self, value: &StableItem) -> Duration {
-        let spread = value.known..value.known + value.latency;
-        let stalls = self.overlapping(spread.clone());
-        let stalled: Duration = stalls.map(|it| overlap(it, &spread)).sum();
+        let (start, end) = (value.known, value.known + value.latency);
+        let overlap = |it: &Stall| (it.end.min(end) - it.start().max(start)).min(it.time);
+        let stalled: Duration = self.overlapping(start..end).map(overlap).sum();
         value.latency.saturating_sub(stalled.min(self.max_delay))
     }
 
@@ -109,32 +104,6 @@ impl StallEffect {
         let later = self.periods[first..].iter();
         later.take_while(move |it| it.start() <= period.end)
     }
-}
-
-/// Whether a request that timed out was held up for as long as its reply was overdue.
-pub fn explains_lateness(stalls: &[Stall], timeout: &Timeout) -> bool {
-    let Some(overdue) = &timeout.overdue else {
-        return false;
-    };
-
-    // A stall of the testbed that ended in time cost nothing if the testbed had no more messages to
-    // route. Nor did a suspension, which postponed the timeout.
-    let is_harmless = |stall: &Stall| {
-        let was_idle = timeout.last_message < Some(stall.start());
-        let has_ended_in_time = stall.end + MARGIN < overdue.start;
-        stall.node.is_none() && has_ended_in_time && (was_idle || stall.time >= SUSPENSION)
-    };
-    let wait = timeout.period.start..overdue.end;
-    let mut met = stalls.to_vec();
-    met.retain(|stall| stall.concerns(&[timeout.node], &wait) && !is_harmless(stall));
-
-    let held_up: Duration = merge(&met).iter().map(|it| overlap(it, &wait)).sum();
-    held_up >= MIN_HOLD_UP.max(overdue.end - overdue.start)
-}
-
-/// How much of a stall can lie within `period`.
-fn overlap(stall: &Stall, period: &Range<Instant>) -> Duration {
-    (stall.end.min(period.end) - stall.start().max(period.start)).min(stall.time)
 }
 
 /// Merges the stalls that overlap. If 25 nodes wait for the same 30 ms, a value loses only 30 ms.

@@ -6,9 +6,9 @@
 //!   [without them](super::stall_effect).
 //! - **Messages.** They explain the retransmissions that they can have caused, and nothing else.
 //! - **Replies.** They explain a timeout if the request was held up for
-//!   [long enough](explains_timeout), or for [as long as its reply was late](explains_lateness):
-//!   the testbed or that node stalled, or the testbed was behind in reading the nodes' output. That
-//!   must hold for every timeout, or else for the late reply after which a node was ignored.
+//!   [long enough](explains_timeout): the testbed or that node stalled, or the testbed was behind
+//!   in reading the nodes' output. That must hold for every timeout, or else for the late reply
+//!   after which a node was ignored.
 //! - **Data.** They explain missing data if they got a node ignored, or lasted into the final
 //!   reads. After an earlier stall, a correct node has time to catch up.
 //!
@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::stall_effect::{MIN_RECOVERY, StallEffect, explains_lateness};
+use super::stall_effect::{MIN_RECOVERY, StallEffect};
 use super::{Finding, Metric, Outcome, RunResult, Source, Timeout};
 use crate::nodes::stalls::{LONG_DELAY, Stall, explains_timeout, suspended_time, time_held_up};
 use crate::workloads::FindingKind;
@@ -156,12 +156,9 @@ impl RunResult {
     }
 
     /// Whether the machine held up a request for long enough to explain its timeout.
-    fn is_held_up(&self, timeout: &Timeout) -> bool {
-        let (node, period) = (timeout.node, &timeout.period);
-        let is_explained_by = |stalls: &[Stall]| {
-            explains_timeout(stalls, node, period) || explains_lateness(stalls, timeout)
-        };
-        is_explained_by(&self.counts.stalls) || is_explained_by(&self.backlogs_during(period))
+    fn is_held_up(&self, Timeout { node, period, .. }: &Timeout) -> bool {
+        explains_timeout(&self.counts.stalls, *node, period)
+            || explains_timeout(&self.backlogs_during(period), *node, period)
     }
 
     /// Whether the machine kept the nodes from converging before the final reads: the testbed was

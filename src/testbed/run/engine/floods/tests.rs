@@ -57,8 +57,6 @@ impl Cluster {
             node: 0,
             period: Instant::ZERO..Instant::from_millis(5_000_000),
             is_final: false,
-            overdue: None,
-            last_message: None,
         };
         self.floods
             .find(&[timeout])
