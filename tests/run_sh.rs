@@ -168,28 +168,16 @@ fn listing_commands_and_usage_errors_need_no_build() {
     for args in [&[][..], &["help"], &["-h"], &["mutants", "--help"]] {
         run_without_cargo("list", args).assert_contains(" mutants");
     }
-    let error = |args: &[&str]| {
-        let exited = run_command(2, command("wrong", &script, args));
-        assert_eq!(exited.stdout, "");
-        exited.stderr
-    };
-    error(&["efficien"]).assert_contains("unknown command 'efficien'; did you mean efficient?");
-    error(&["help", "tortue"]).assert_contains("did you mean torture?");
-    for (typed, meant) in [
-        ("pratition", "partition"),
-        ("Partition", "partition"),
-        ("part", "partition"),
-        ("fficient", "efficient"),
-        ("tset", "test"),
-        ("test-lung", "test-long"),
-        ("paly", "play"),
-    ] {
-        error(&[typed]).assert_contains(&format!("did you mean {meant}?"));
+
+    let overview = run_command(0, command("wrong", &script, &["help"])).stdout;
+    for word in ["efficien", "playground", "usage:", "*"] {
+        for args in [&[word][..], &["help", word], &[word, "--help"]] {
+            let exited = run_command(2, command("wrong", &script, args));
+            let expected = format!("{overview}run.sh: unknown command '{word}'\n");
+            assert_eq!(exited.stderr, expected);
+            assert_eq!(exited.stdout, "");
+        }
     }
-    error(&["transaction"]).assert_lacks("did you mean");
-    error(&["x"]).assert_contains("unknown command 'x'; ");
-    error(&["usage:"]).assert_contains("unknown command 'usage:'");
-    error(&["*"]).assert_contains("unknown command '*'");
 }
 
 /// A copy of the script, with stand-ins for the sources and nothing built.

@@ -15,7 +15,7 @@ value_of() (
     printf '%s\n' "$value"
 )
 
-# With one more word at the end, even a flag in last place is followed by a "value".
+# Whether a flag is given. value_of prints the word after it, so append one in case it comes last.
 has_flag() { [ -n "$(value_of "$@" end)" ]; }
 
 is_for_test_runner() {

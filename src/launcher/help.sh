@@ -43,37 +43,9 @@ require_command() (
         if [ "$name" = "$1" ]; then return 0; fi
     done
 
-    similar=$(find_similar "$1" $names)
-    hint=${similar:+" did you mean $similar?"}
-    fail 2 "unknown command '$1';$hint $(quoted_name) help lists all commands"
+    print_help help >&2
+    fail 2 "unknown command '$1'"
 )
-
-# Prints the name that a word abbreviates, or the closest within two edits, as `hubcast` does.
-find_similar() (
-    word=$1
-    shift
-    for edits in 1 2; do
-        for name; do
-            case $name in "${word:-?}"*) echo "$name" && return ;; esac
-            if is_within $edits "$word" "$name"; then echo "$name" && return; fi
-        done
-    done
-)
-
-# Whether $1 edits can turn $2 into $3. An edit inserts, deletes or replaces a character.
-is_within() {
-    if [ "$2" = "$3" ]; then
-        true
-    elif [ "${2%"${2#?}"}" = "${3%"${3#?}"}" ]; then # They begin alike.
-        is_within "$1" "${2#?}" "${3#?}"
-    elif [ "$1" -gt 0 ]; then
-        is_within $(($1 - 1)) "$2" "${3#?}" ||
-            is_within $(($1 - 1)) "${2#?}" "$3" ||
-            is_within $(($1 - 1)) "${2#?}" "${3#?}"
-    else
-        false
-    fi
-}
 
 # Prints run.sh's name as it can be pasted into a shell.
 quoted_name() {
