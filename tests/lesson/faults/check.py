@@ -1,13 +1,14 @@
-"""Checks the whole table, or with `PROGRAM SEED [LAST_SEED]` only those runs."""
+"""Checks the whole table, or with `PROGRAM [SEED [LAST_SEED]]` only its scripts and those seeds."""
 
 import os
 import sys
+from collections.abc import Callable
 from itertools import islice
 from pathlib import Path
 
 from cluster import Cluster
 from process import Failure
-from table import MUTANTS, PROGRAMS, Broken, Claim
+from table import MUTANTS, PROGRAMS, SCRIPTS, Broken, Claim
 
 DIRECTORY = Path(__file__).resolve().parents[3] / "src/lesson/programs"
 
@@ -16,37 +17,50 @@ def read(program):
     return (DIRECTORY / program).read_text()
 
 
+def find_complaint(play: Callable[[Cluster], object], cluster: Cluster) -> str:
+    """Plays one run, and returns what went wrong, if anything."""
+    try:
+        cluster.start_all()
+        play(cluster)
+        return ""
+    except Failure as failure:
+        return str(failure)
+    except (KeyError, TypeError) as error:
+        return f"cannot read a reply: {error!r}"
+    finally:
+        for process in cluster.processes.values():
+            process.kill()
+
+
 def find_failures(program, source, seeds):
-    """Yields the seed, the complaint and the history of each run that fails."""
+    """Runs the program's scripts, then the seeds. Yields each failure's error and history."""
     claim = PROGRAMS[program]
     code = compile(source, DIRECTORY / program, "exec")
+    command = f"python3 -B tests/lesson/faults/check.py {program}"
+
+    for script, programs in SCRIPTS.items():
+        if program in programs:
+            cluster = Cluster(code, sizes=[3], faults=[], seed=0)
+            if complaint := find_complaint(script, cluster):
+                yield f"{program}, {script.__name__}: {complaint}\n  {command}", cluster.history
+
     for seed in seeds:
         cluster = Cluster(code, claim.sizes, claim.faults, seed)
-        try:
-            claim.promise(cluster)
-        except Failure as failure:
-            yield seed, str(failure), cluster.history
-        except (KeyError, TypeError) as error:
-            yield seed, f"cannot read a reply: {error!r}", cluster.history
-        finally:
-            for process in cluster.processes.values():
-                process.kill()
+        if complaint := find_complaint(claim.promise, cluster):
+            yield f"{program}, seed {seed}: {complaint}\n  {command} {seed}", cluster.history
 
 
 def check_program(program, seeds):
     """Prints the shortest of the first ten runs that fail, and yields its error."""
     if failures := list(islice(find_failures(program, read(program), seeds), 10)):
-        seed, complaint, history = min(failures, key=lambda failure: len(failure[2]))
-        print(f"{program}, seed {seed}:", *history, sep="\n", flush=True)
-        yield (
-            f"{program}, seed {seed}: {complaint}\n"
-            f"  python3 -B tests/lesson/faults/check.py {program} {seed}"
-        )
+        error, history = min(failures, key=lambda failure: len(failure[1]))
+        print(f"{program}:", *history, sep="\n", flush=True)
+        yield error
 
 
 def is_caught(program, source, expected):
     failures = find_failures(program, source, range(PROGRAMS[program].seeds))
-    return any(expected in complaint for _, complaint, _ in failures)
+    return any(expected in error for error, _ in failures)
 
 
 def check_table():
@@ -76,10 +90,10 @@ def main(program=None, *seeds):
 
     if program is None:
         errors = check_table()
-    elif seeds and isinstance(PROGRAMS.get(program), Claim):
-        errors = check_program(program, range(int(seeds[0]), int(seeds[-1]) + 1))
+    elif isinstance(PROGRAMS.get(program), Claim):
+        errors = check_program(program, range(int(seeds[0]), int(seeds[-1]) + 1) if seeds else [])
     else:
-        errors = ["usage: check.py [PROGRAM SEED [LAST_SEED]], for a program with a Claim in table.py"]
+        errors = ["usage: check.py [PROGRAM [SEED [LAST_SEED]]], for a Claim in table.py"]
     sys.exit("\n".join(errors) or 0)
 
 

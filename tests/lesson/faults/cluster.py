@@ -39,11 +39,13 @@ class Cluster:
                 raise Failure(f"the run takes over {MAX_STEPS} steps")
         self.now = end
 
-    def turns(self, count, max_gaps=(0.1, 1, 3)):
-        """Starts the run, and stops `count` times to yield a node for a client's request."""
+    def start_all(self) -> None:
         for name in self.names:
-            self.start(name, init_delay=0)
+            self.start(name)
+        self.run_until(0)
 
+    def turns(self, count, max_gaps=(0.1, 1, 3)):
+        """Runs with faults, and stops `count` times to yield a node for a client's request."""
         gaps = [self.random.uniform(0, self.random.choice(max_gaps)) for _ in range(count)]
         times = list(itertools.accumulate(gaps))
         self.aim_faults(times)
@@ -67,9 +69,7 @@ class Cluster:
                 links = random.choice([both_ways, links, [random.choice(links)]])
                 start = max(0, time + random.uniform(-0.5, 0.3))
                 end = start + random.choice([random.uniform(0.5, 3), random.uniform(16, 25)])
-                self.schedule(start, self.cuts.append, links)
-                self.schedule(end, self.cuts.remove, links)
-                self.calm_at = max(self.calm_at, end)
+                self.block(links, start, end)
 
         victims = []
         if "kill" in self.faults:
@@ -85,7 +85,15 @@ class Cluster:
                 self.schedule(time, self.kill, name)
                 self.schedule(time + random.uniform(0, 1), self.start, name, random.uniform(0, 0.3))
 
-    def start(self, name, init_delay):
+    def block(self, links: list[tuple[str, str]], start: float, end: float) -> None:
+        self.cuts.append((links, start, end))
+        self.calm_at = max(self.calm_at, end)
+
+    def cut(self, node: str, others: list[str], start: float, end: float) -> None:
+        for other in others:
+            self.block([(node, other), (other, node)], start, end)
+
+    def start(self, name, init_delay=0):
         self.record(f"{name} starts")
         self.processes[name] = Process(self, self.journals[name])
         self.resume(name)
@@ -146,7 +154,8 @@ class Cluster:
             request.reply, request.is_waiting = body, False
             return
 
-        is_cut = any((src, dest) in links for links in self.cuts)
+        cuts = [links for links, start, end in self.cuts if start <= self.now < end]
+        is_cut = any((src, dest) in links for links in cuts)
         arrivals = [] if is_cut else self.draw_arrivals()
         for time in arrivals:
             self.schedule(time, self.resume, dest, line + "\n")

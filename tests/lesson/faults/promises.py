@@ -3,6 +3,9 @@
 Runs have few writes, because a later one often repairs what an earlier one has lost.
 """
 
+from types import SimpleNamespace
+
+from cluster import Cluster
 from process import Failure
 
 # How long the nodes get after the last fault, in seconds.
@@ -28,12 +31,15 @@ def echoes_and_generates(cluster):
 
 
 def delivers(cluster):
-    """Every survivor gets each value that any survivor has acknowledged or received."""
     origins = {}
     for value, node in enumerate(cluster.turns(cluster.random.choice([1, 1, 2, 3, 6]))):
         cluster.call(node, type="broadcast", message=value)
         origins[value] = node
+    expect_delivery(cluster, origins)
 
+
+def expect_delivery(cluster: Cluster, origins: dict[int, str]) -> None:
+    """Every survivor gets each value that any survivor has acknowledged or received."""
     reads = call_all_after_recovery(cluster, type="read")
     values = {value for value, node in origins.items() if node in cluster.ready}
     values.update(*(read["messages"] for _, read in reads))
@@ -83,6 +89,11 @@ def sells_at_most_once(cluster):
         if not any(request.node == node and request.is_waiting for request in requests):
             requests.append(cluster.request(node, type="broadcast", message=customer))
 
+    expect_single_sale(cluster, requests)
+    return requests
+
+
+def expect_single_sale(cluster: Cluster, requests: list[SimpleNamespace]) -> None:
     # Windows that get in each other's way need several ballots.
     cluster.run_until(cluster.calm_at + 10 * RECOVERY)
     sales = [request for request in requests if request.reply.get("type") == "broadcast_ok"]
@@ -92,7 +103,6 @@ def sells_at_most_once(cluster):
 
     votes = [read["messages"] for _, read in call_all_after_recovery(cluster, type="read")]
     expect(not owners or votes.count(owners) > len(votes) / 2, f"no majority reads {owners}")
-    return requests
 
 
 def sells_once(cluster):

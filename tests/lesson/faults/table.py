@@ -3,6 +3,7 @@
 from collections import namedtuple
 
 import promises
+import scripts
 
 Claim = namedtuple("Claim", "promise faults seeds sizes", defaults=[(2, 3, 4, 5)])
 Mutant = namedtuple("Mutant", "program complaint right wrong")
@@ -63,14 +64,35 @@ PROGRAMS = {
     "timetable-5-next.py": Claim(promises.delivers_and_sleeps, NETWORK, 100),
 }
 
+SCRIPTS = {
+    scripts.hub_dies_after_a_heartbeat: ["07-heartbeat.py", "08-journal.py"],
+    scripts.hub_restarts_unnoticed: ["08-journal.py"],
+    scripts.idle_nodes_write_nothing: ["08-journal.py"],
+    scripts.lone_customer: ["10-rounds.py", "10-votes.py"],
+    scripts.voter_restarts_after_promising: ["11-journal.py"],
+    scripts.window_misses_twenty_customers: ["10-clock.py", "11-journal.py", "11-promise.py"],
+}
+
+NEXT_HEARTBEAT = "due[probe, src] = clock() + 3"
+PROMISE = 'send(src, type="joined"'
+BACKOFF = "min(mine // 10, 3)"
+
 MUTANTS = [
+    Mutant("07-heartbeat.py", "is missing", NEXT_HEARTBEAT, "due.pop((probe, src), None)"),
     Mutant("07-heartbeat.py", "is missing", "plan(probe, names[0], 3)", "pass"),
     Mutant("08-journal.py", "is missing", "plan(probe, names[0], 3)", "pass"),
     Mutant("08-journal.py", "is missing", "journal.flush()", "pass"),
+    Mutant("08-journal.py", "is missing", 'remember(src, body["end"]', 'store(src, body["end"]'),
+    Mutant("08-journal.py", "keeps growing", 'body["end"] > received[src]', "True"),
+    Mutant("10-rounds.py", "did not acknowledge", "len(votes) == majority", "False"),
+    Mutant("10-votes.py", "did not acknowledge", 'answer(body["customer"])', "pass"),
+    Mutant("11-journal.py", "sold twice", f"remember()\n        {PROMISE}", PROMISE),
+    Mutant("11-journal.py", "sold twice", "joined, vote = json", "_, vote = json"),
     Mutant("11-journal.py", "sold twice", "if owner is None:", "if not owner:"),
     Mutant("11-journal.py", "sold twice", "journal.flush()", "pass"),
     Mutant("11-journal.py", "crashed", "if not me:", "if False:"),
-    Mutant("11-journal.py", "never replies", " * (mine // 10)", ""),
+    Mutant("11-journal.py", "never replies", BACKOFF, "1"),
+    Mutant("11-journal.py", "takes too long", BACKOFF, "(mine // 10)"),
     Mutant("11-journal.py", "replied twice", " and src not in votes", ""),
     Mutant("11-promise.py", "sold twice", " and mine == joined", ""),
     Mutant("11-promise.py", "sold twice", "max(answers", "min(answers"),
