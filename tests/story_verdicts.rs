@@ -212,6 +212,24 @@ fn a_drop_or_a_delay_excuses_a_timeout_but_a_duplicate_does_not() {
 }
 
 #[test]
+fn a_fault_excuses_only_the_timeouts_that_expire_after_it() {
+    let hangs = r#"*'"message":12'* | *'"message":13'*) continue ;;"#;
+    let cases = &[GREETS, hangs, ACCEPTS, READS_11].concat();
+    let start = "nodes 2\nexpect all\n0 broadcast n0 11\n0 broadcast n0 12";
+
+    // The request for 12 expires at 5 s. The one for 13 is always excused.
+    std::thread::scope(|scope| {
+        for fault in ["lose n0 n1", "delay n0 n1 by 3000", "cut n1", "kill n0"] {
+            for (at, status, words) in [(3000, 0, "PASS"), (6500, 1, "message=12 (no reply)")] {
+                let name = format!("{at} {fault}").replace(' ', "-");
+                let story = format!("{start}\n{at} {fault}\n{at} broadcast n0 13\n7000 end");
+                scope.spawn(move || trace(&name, &story, Some(cases)).assert(status, words));
+            }
+        }
+    });
+}
+
+#[test]
 fn a_story_without_final_reads_gives_the_nodes_time_to_settle() {
     let cases = [GREETS, r#"*) body='"type":"txn_ok","txn":[["w",1,5]]' ;;"#].concat();
     let story = "nodes 2\n0 delay n0 n1 by 300\n0 txn n0 w 1 5";

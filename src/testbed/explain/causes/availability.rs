@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hubcast::json::Json;
 
 use super::Explanation;
+use super::ending::find_first_excuse;
 use super::timeline::{Exchanges, Focus};
 use super::unanswered::{Reason, find_mismatched_operations};
 use crate::recording::reader::{Completion, Operation, Recorded};
@@ -95,10 +96,18 @@ fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<
         groups.entry(reason).or_default().push(operation);
     }
 
+    // A timeout before a story's first fault fails it, so that one outranks those that follow.
+    let excuse = run.is_story.then(|| find_first_excuse(run)).flatten();
+    let mut timeouts = groups.get(&Reason::Timeout).into_iter().flatten();
+    let hang = timeouts.find(|it| it.ended < excuse).copied();
+
     // `finding_kind` sorts unusable replies first, and is the same for all other reasons.
     let mut groups: Vec<_> = groups.into_iter().collect();
     let worst_type = find_worst_type(run);
-    let is_worst = |operation: &Operation<'_>| Some(operation.kind.as_str()) == worst_type;
+    let is_worst = |operation: &Operation<'_>| match hang {
+        Some(hang) => operation.begun == hang.begun,
+        None => Some(operation.kind.as_str()) == worst_type,
+    };
     for (_, operations) in &mut groups {
         operations.sort_by_key(|it| !is_worst(it));
     }

@@ -18,7 +18,7 @@ use crate::run::result::{Finding, RunResult, Source, Validity};
 use crate::story::{KEY, Story, Subject};
 use crate::support::words::{duration, join, list, plural, seconds, was_or_were};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{AnomalyKind, FindingKind};
+use crate::workloads::{AnomalyKind, FindingKind, Mark};
 use crate::world::network::Timing;
 
 /// The maximum number of per-node findings to list in a verdict.
@@ -175,26 +175,31 @@ pub fn had_fault(run: &Recorded<'_>) -> bool {
         || run.outages.iter().any(|outages| !outages.is_empty())
 }
 
-/// Whether a fault may have kept a node waiting. A copy cannot have, even if it was dropped.
-fn has_excuse_for_timeout(run: &Recorded<'_>) -> bool {
-    let mut passages = run.messages.iter().flat_map(|message| message.passages());
-    let has_withheld = passages.any(|passage| match passage.timing {
-        Timing::OnTime => passage.dropped().is_some(),
-        Timing::Late(_) => true,
-        Timing::Copy(_) => false,
-    });
-    has_withheld || run.outages.iter().any(|outages| !outages.is_empty())
+/// The first fault that may have kept a node waiting: a kill, or the sending of a message that was
+/// dropped or delayed. A copy cannot have, even if it was dropped.
+pub(super) fn find_first_excuse(run: &Recorded<'_>) -> Option<Mark> {
+    let is_withheld = |message: &&Message<'_>| {
+        message.passages().iter().any(|it| match it.timing {
+            Timing::OnTime => it.dropped().is_some(),
+            Timing::Late(_) => true,
+            Timing::Copy(_) => false,
+        })
+    };
+    let withheld = run.messages.iter().filter(is_withheld).map(|it| it.sent);
+    let kills = run.outages.iter().flatten().map(|outage| outage.start);
+    withheld.chain(kills).min()
 }
 
-/// Describes the first request that timed out, unless a fault excuses that.
+/// Describes the first request that timed out before any fault could excuse that.
 fn find_hang(story: &Story, run: &Recorded<'_>) -> Option<String> {
-    if has_excuse_for_timeout(run) {
-        return None;
-    }
-    let is_required = |it: &&Operation<'_>| !(story.may_reads_fail && it.kind == "read");
-    let hung = run.operations.iter().filter(is_required).find(|each| {
-        each.outcome != Completion::Ok && matches!(run.find_exchange(each), Some((_, None)))
-    })?;
+    let excuse = find_first_excuse(run);
+    let hung = run
+        .operations
+        .iter()
+        .filter(|it| it.outcome != Completion::Ok && !(story.may_reads_fail && it.kind == "read"))
+        .filter(|it| it.ended.is_some_and(|end| excuse.is_none_or(|at| end < at)))
+        .find(|it| matches!(run.find_exchange(it), Some((_, None))))?;
+
     let (node, at) = (&run.nodes[hung.node?], seconds(hung.begun.time));
     let timeout = hung.duration()?.as_secs_f64();
     Some(format!(
