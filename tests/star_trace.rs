@@ -56,6 +56,25 @@ fn a_dropped_delta_is_one_row_with_all_its_values() {
 }
 
 #[test]
+fn a_retransmission_with_an_owed_ack_gives_both_waits() {
+    // The ack timer sends the first, and the retransmission timer the second.
+    for (events, waits) in [
+        (
+            "0 broadcast n0 11\n200 broadcast n1 12",
+            ["1000 ms", "1090 ms"],
+        ),
+        (
+            "0 lose n1 n0\n0 broadcast n1 12\n800 broadcast n0 11",
+            ["310 ms", "1400 ms"],
+        ),
+    ] {
+        let text = narrate(0, "both-waits", &format!("nodes 3\n{events}\n"));
+        let row = text.lines().find(|row| row.contains("n1 retransmits"));
+        row.unwrap().assert_contains_all(&waits);
+    }
+}
+
+#[test]
 fn each_leaf_has_its_own_batch() {
     let story = "nodes 3\n0 broadcast n1 11\n150 broadcast n0 12\n";
     narrate(0, "batches", story).assert_contains_all(&[

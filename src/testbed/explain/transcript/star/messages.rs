@@ -281,8 +281,16 @@ fn explain_retransmission(delta: &Delta, stream: &Stream) -> Vec<String> {
     if delta.end() <= stream.acked {
         return vec!["already acknowledged".into()];
     }
+
     let wait = duration(delta.sent.time - stream.last_sent);
-    vec![format!("still unacknowledged after {wait}")]
+    match stream.find_ack_wait(delta).map(duration) {
+        // Either timer may have sent it, and the messages do not show which.
+        Some(ack_wait) => vec![
+            format!("its ack has waited {ack_wait}"),
+            format!("values last sent {wait} ago"),
+        ],
+        None => vec![format!("still unacknowledged after {wait}")],
+    }
 }
 
 /// The notes on a delta that has new values, after those that are `resent`.
@@ -299,7 +307,7 @@ fn explain_news(delta: &Delta, resent: &[i64], stream: &Stream) -> Vec<String> {
     if first_new < stream.sent {
         notes.push(format!("n{} uses offset {first_new} again", delta.src));
     }
-    if stream.owes_ack_since.is_some() && delta.ack >= stream.received {
+    if stream.find_ack_wait(delta).is_some() {
         notes.push("ack rides along".into());
     }
     notes

@@ -1,6 +1,7 @@
 //! What the deltas so far reveal about the values that one node sends to another.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use hubcast::time::Instant;
 
@@ -34,6 +35,12 @@ impl Stream {
         let is_resent = |(offset, value): &(u64, &i64)| self.values.get(offset) == Some(value);
         let resent = (delta.offset..).zip(&delta.values).take_while(is_resent);
         delta.values.split_at(resent.count())
+    }
+
+    /// How long the node has owed the ack that it sends in `delta`, if it has.
+    pub fn find_ack_wait(&self, delta: &Delta) -> Option<Duration> {
+        let since = self.owes_ack_since?;
+        (delta.ack >= self.received).then(|| delta.sent.time - since)
     }
 
     /// Notes a delta that the node sends.
