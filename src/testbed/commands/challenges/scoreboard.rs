@@ -63,9 +63,15 @@ pub fn run(
     };
     schedule::run_all(&runs, challenges.capacity(), runner, add_result)?;
 
-    print(&warn_about_stalls(&stalled));
+    // After a failure, the warning is noise unless it concerns a run that failed.
+    let has_passed = results.iter().all(Finished::has_passed);
+    let mut failed = results.iter().filter(|it| !it.has_passed());
+    if has_passed || failed.any(|it| it.summary.stall_warning.is_some()) {
+        print(&warn_about_stalls(&stalled));
+    }
+
     print(&compose(challenges, &results, all_reports).to_string());
-    Ok(!runs.is_empty() && results.iter().all(Finished::has_passed))
+    Ok(!runs.is_empty() && has_passed)
 }
 
 /// Names the `stalled` runs, whose figures may be distorted. Empty if there are none.

@@ -7,7 +7,7 @@ use crate::commands::child::notes_width;
 use crate::explain::ExplainedRun;
 use crate::nodes::stalls::Stall;
 use crate::run::options::{Concurrency, Job, Options};
-use crate::run::result::{Counts, KindCounts, Quantiles, RunResult, Timeout, limits};
+use crate::run::result::{Counts, Finding, KindCounts, Quantiles, RunResult, Timeout, limits};
 use crate::test_text::{Text, assert_verdict_in_view};
 use crate::tests::in_scratch_dir;
 use crate::workloads::{AnomalyKind, FindingKind, Rule, StableItem, Verdict};
@@ -415,7 +415,7 @@ fn warns_when_a_passing_run_sends_too_many_messages() {
 
 #[test]
 fn one_warning_names_the_runs_in_which_the_machine_stalled() {
-    let text = scoreboard("1 3a 3b", |options| {
+    let text = scoreboard("2 3a 3b", |options| {
         let mut result = result(options)?;
         let is_brief = options.job == Job::Challenge("3a");
         result.counts.stalls.push(Stall {
@@ -425,8 +425,30 @@ fn one_warning_names_the_runs_in_which_the_machine_stalled() {
         });
         Ok(result)
     });
-    text.assert_contains("\nwarning: the machine stalled in 1 and 3b, so those figures may be");
+    text.assert_contains("\nwarning: the machine stalled in 2 and 3b, so those figures may be");
     assert_eq!(text.matches("stalled").count(), 1, "in:\n{text}");
+}
+
+#[test]
+fn stalls_are_mentioned_beside_a_failure_only_if_it_is_on_a_figure() {
+    for (kind, is_mentioned) in [
+        (FindingKind::WrongReply, false),
+        (FindingKind::TooManyMessages, true),
+    ] {
+        let (text, _) = run_scoreboard("2 3b", |options| {
+            let mut result = result(options)?;
+            result.counts.stalls.push(Stall {
+                node: None,
+                end: Instant::from_millis(1000),
+                time: Duration::from_millis(300),
+            });
+            if options.job == Job::Challenge("3b") {
+                result.problems.push(Finding::new(kind, "a problem"));
+            }
+            Ok(result)
+        });
+        assert_eq!(text.contains("stalled"), is_mentioned, "in:\n{text}");
+    }
 }
 
 #[test]

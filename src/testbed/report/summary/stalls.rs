@@ -16,11 +16,12 @@ impl ExplainedRun {
         self.blame_stalls().or_else(|| self.warn_about_figures())
     }
 
-    /// Warns of more than a few brief stalls, unless values were lost. With its label, the sentence
-    /// fits one line of 80 columns.
+    /// Warns of more than a few brief stalls, unless the run fails on something other than a
+    /// figure. With its label, the sentence fits one line of 80 columns.
     pub fn warn_about_figures(&self) -> Option<String> {
+        let has_other_failure = self.ranking().kinds().any(|kind| !kind.is_limit());
         // Simulated stalls are part of the experiment.
-        if self.options.virtual_time || !self.verdict.lost.is_empty() {
+        if has_other_failure || self.options.virtual_time {
             return None;
         }
 
@@ -160,9 +161,9 @@ mod tests {
     use super::*;
     use crate::cli::run_options;
     use crate::nodes::stalls::Stall;
-    use crate::run::result::{Counts, Quantiles, RunResult};
+    use crate::run::result::{Counts, Finding, Quantiles, RunResult};
     use crate::test_text::Text;
-    use crate::workloads::{StableItem, Verdict};
+    use crate::workloads::{FindingKind, StableItem, Verdict};
 
     /// A run of 20 s in which five nodes stall together, `count` times for `length` milliseconds.
     fn stalled(count: u64, length: u64, verdict: Verdict) -> ExplainedRun {
@@ -196,15 +197,6 @@ mod tests {
     }
 
     #[test]
-    fn lost_values_make_the_warning_about_figures_pointless() {
-        let lost = Verdict {
-            lost: vec![1],
-            ..Verdict::default()
-        };
-        assert_eq!(stalled(150, 80, lost).warn_about_figures(), None);
-    }
-
-    #[test]
     fn the_warning_does_not_say_where_the_failure_is_printed() {
         warn_about_brief_stall("efficient --bin node", 500, 897)
             .assert_contains("may explain the maximum latency, but not the failure");
@@ -222,16 +214,25 @@ mod tests {
     }
 
     #[test]
-    fn stalled_figures_say_so_in_one_line_whatever_the_verdict() {
-        let mut wrong = Verdict::default();
-        wrong.problems.add("a wrong reply".into());
+    fn stalled_figures_say_so_in_one_line() {
+        stalled(150, 80, Verdict::default()).text().assert_contains(
+            "\nwarning: the machine stalled for 12.0 s in all, so the figures may be too high\n",
+        );
+    }
 
-        for (verdict, outcome) in [(Verdict::default(), Outcome::Pass), (wrong, Outcome::Fail)] {
-            let run = stalled(150, 80, verdict);
-            assert_eq!(run.outcome(), outcome);
-            run.text().assert_contains(
-                "\nwarning: the machine stalled for 12.0 s in all, so the figures may be too high\n",
-            );
+    #[test]
+    fn only_a_failure_on_a_figure_gets_the_warning_about_figures() {
+        for (kind, has_warning) in [
+            (FindingKind::WrongReply, false),
+            (FindingKind::NoReply, false),
+            (FindingKind::MissingData, false),
+            (FindingKind::TooManyMessages, true),
+            (FindingKind::HighLatency, true),
+        ] {
+            let mut run = stalled(150, 80, Verdict::default());
+            run.result.problems.push(Finding::new(kind, "a problem"));
+            assert_eq!(run.outcome(), Outcome::Fail);
+            assert_eq!(run.stall_warning().is_some(), has_warning, "{kind:?}");
         }
     }
 }
