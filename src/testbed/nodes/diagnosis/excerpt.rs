@@ -34,6 +34,8 @@ const CRASH: &str = "fatal crash crashed deadlock deadlocked died panic panicked
 struct Group {
     /// The lines of the first entry, clipped.
     lines: Vec<String>,
+    /// How many groups begin earlier in the log.
+    position: usize,
     count: usize,
     is_complaint: bool,
     is_crash: bool,
@@ -93,15 +95,20 @@ impl Excerpt {
         self.0.iter().any(|group| group.is_complaint)
     }
 
-    /// The lines to show, with their counts. A complaint is not padded with repeated chatter.
+    /// The lines to show, with their counts, in the log's order. A complaint is not padded with
+    /// repeated chatter.
     pub fn quote(&self) -> Vec<String> {
         let is_chatter = |group: &Group| !group.is_complaint && !group.is_crash && group.count > 1;
-        self.0
+        let mut lines: Vec<(usize, String)> = self
+            .0
             .iter()
             .filter(|group| !(self.has_complaint() && is_chatter(group)))
-            .flat_map(Group::quote)
+            .flat_map(|group| std::iter::repeat(group.position).zip(group.quote()))
             .take(MAX_LINES)
-            .collect()
+            .collect();
+
+        lines.sort_by_key(|(position, _)| *position);
+        lines.into_iter().map(|(_, line)| line).collect()
     }
 }
 
@@ -120,6 +127,7 @@ fn group_entries(log: impl BufRead) -> Vec<Group> {
             Some(group) => group.count += 1,
             None => groups.push(Group {
                 lines: entry.iter().map(abridge).collect(),
+                position: index,
                 count: 1,
                 is_complaint: is_complaint(&text, ""),
                 is_crash: has_any_word(&text, CRASH),

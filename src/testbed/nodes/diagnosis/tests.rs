@@ -443,11 +443,11 @@ fn an_excerpt_has_all_but_start_up_lines_and_copies_of_messages() {
 fn chatter_does_not_crowd_a_rare_line_out_of_an_excerpt() {
     let rounds: String = (0..50).map(|round| format!("round {round}\n")).collect();
     let log = format!("{rounds}Thread 1 killed\n\tin gossip\n");
-    let expected = ["Thread 1 killed", "  in gossip", "round 0 (50 like this)"];
+    let expected = ["round 0 (50 like this)", "Thread 1 killed", "  in gossip"];
     assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
 
     let log = format!("{log}failed\nfailed");
-    let expected = ["failed (2 like this)", "Thread 1 killed", "  in gossip"];
+    let expected = ["Thread 1 killed", "  in gossip", "failed (2 like this)"];
     assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
 }
 
@@ -479,13 +479,20 @@ fn a_crash_does_not_quote_that_the_node_was_initialized() {
 }
 
 #[test]
-fn a_line_about_a_crash_comes_first_and_hides_no_other() {
+fn a_line_about_a_crash_hides_no_other() {
     let log =
         "request 1ab2 stored\nrequest c3d4 stored\nodd\nFATAL gossip crashed while starting\n";
     let expected = [
-        "FATAL gossip crashed while starting",
-        "odd",
         "request 1ab2 stored (2 like this)",
+        "odd",
+        "FATAL gossip crashed while starting",
     ];
+    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+}
+
+#[test]
+fn an_excerpt_is_picked_by_rank_and_quoted_in_the_logs_order() {
+    let log = "one\n two\n three\nfour\n five\n six\nfailed\nFATAL\n";
+    let expected = ["one", " two", " three", "four", "failed", "FATAL"];
     assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
 }
