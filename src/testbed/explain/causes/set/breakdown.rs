@@ -1,6 +1,6 @@
 //! Breaks down a run's messages by purpose.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::time::Duration;
 
@@ -8,9 +8,10 @@ use hubcast::json::Json;
 
 use super::Values;
 use super::retransmissions::find_origins_of_values;
-use crate::recording::reader::Message;
+use crate::explain::causes::timeline::Exchanges;
+use crate::recording::reader::{Message, Recorded};
 use crate::support::words::{duration, join};
-use crate::workloads::quantile;
+use crate::workloads::{Mark, quantile};
 
 /// The maximum number of message types to name.
 const MAX_KINDS: usize = 2;
@@ -49,6 +50,8 @@ struct Cargo {
     new: usize,
     /// How many of them its sender had got from its receiver.
     returned: usize,
+    /// For how many of them its sender already had a successful reply from its receiver.
+    answered: usize,
 }
 
 /// What a run's messages between servers were for.
@@ -66,6 +69,8 @@ pub struct MessageBreakdown {
     mean_new: f64,
     /// The median time from a message to its first repeat.
     repeat_delay: Duration,
+    /// How many repeats were sent after a successful reply had arrived for all their values.
+    answered_repeats: usize,
     round_trip: Duration,
     /// Whether every value in a final read arrived in a message that the testbed understands.
     is_exact: bool,
@@ -93,14 +98,19 @@ impl MessageBreakdown {
         for (index, message) in run.messages.iter().enumerate() {
             if message.is_between_servers() {
                 let is_repeat = originals.contains_key(&index);
-                breakdown.add(message, find_purpose(message, cargoes[index], is_repeat));
+                breakdown.add(message, cargoes[index], is_repeat);
             }
         }
         breakdown
     }
 
-    fn add(&mut self, message: &Message<'_>, purpose: Purpose) {
+    fn add(&mut self, message: &Message<'_>, cargo: Cargo, is_repeat: bool) {
+        let purpose = find_purpose(message, cargo, is_repeat);
         *self.counts.entry(purpose).or_default() += 1;
+
+        if purpose == Purpose::Repeat && cargo.answered == cargo.values {
+            self.answered_repeats += 1;
+        }
         if purpose == Purpose::Other {
             // Hubcast's own node sends an acknowledgement as a `delta` message without values.
             let is_ack = message.kind() == "delta" && message.body.get("ack").is_some();
@@ -133,12 +143,7 @@ impl MessageBreakdown {
         match purpose {
             Purpose::New => "delivered a new value".into(),
             Purpose::Back => "sent values straight back to their sender".into(),
-            Purpose::Repeat if self.is_notable(purpose) => format!(
-                "repeated an earlier message, typically after {} (a round trip takes {} on the \
-                 wire)",
-                duration(self.repeat_delay),
-                duration(self.round_trip)
-            ),
+            Purpose::Repeat if self.is_notable(purpose) => self.describe_repeats(),
             Purpose::Repeat => "repeated an earlier message".into(),
             Purpose::Detour => "were redundant (another route was faster)".into(),
             Purpose::Dropped => "were dropped".into(),
@@ -154,6 +159,20 @@ impl MessageBreakdown {
                 }
             }
         }
+    }
+
+    /// Gives the repeats' interval. The round trip matters only if they left before the reply came.
+    fn describe_repeats(&self) -> String {
+        let remark = if 2 * self.answered_repeats > self.count(&[Purpose::Repeat]) {
+            "most were sent after a successful reply had arrived".into()
+        } else {
+            format!(
+                "a round trip takes {} on the wire",
+                duration(self.round_trip)
+            )
+        };
+        let delay = duration(self.repeat_delay);
+        format!("repeated an earlier message, typically after {delay} ({remark})")
     }
 
     /// Says how many values went into one message.
@@ -191,6 +210,7 @@ impl MessageBreakdown {
 fn list_cargoes(values: &Values<'_>) -> Vec<Cargo> {
     let messages = &values.run.messages;
     let mut cargoes = vec![Cargo::default(); messages.len()];
+    let reply_arrivals = find_reply_arrivals(values.run);
 
     for spread in values.spreads() {
         let first_deliveries = BTreeSet::from_iter(spread.first_deliveries());
@@ -199,14 +219,49 @@ fn list_cargoes(values: &Values<'_>) -> Vec<Cargo> {
             .filter_map(|it| messages[*it].link());
         let ways_back = BTreeSet::from_iter(links.map(|(src, dest)| Some((dest, src))));
 
+        // On each link, when the first successful reply to a message with this value arrived.
+        let mut first_replies = BTreeMap::new();
         for &index in &spread.carriers {
+            let message = &messages[index];
             let cargo = &mut cargoes[index];
             cargo.values += 1;
             cargo.new += usize::from(first_deliveries.contains(&index));
-            cargo.returned += usize::from(ways_back.contains(&messages[index].link()));
+            cargo.returned += usize::from(ways_back.contains(&message.link()));
+
+            let first: &mut Option<Mark> = first_replies.entry(message.link()).or_default();
+            cargo.answered += usize::from(first.is_some_and(|at| at < message.sent));
+            *first = [*first, reply_arrivals[index]].into_iter().flatten().min();
         }
     }
     cargoes
+}
+
+/// For each of the run's messages, when a successful reply reached its sender. Without a matching
+/// ID, a `copy_ok` replies to the oldest `copy` that its node has received and not replied to.
+fn find_reply_arrivals(run: &Recorded<'_>) -> Vec<Option<Mark>> {
+    let exchanges = Exchanges::new(run);
+    let mut arrivals = vec![None; run.messages.len()];
+    let mut unpaired: BTreeMap<_, VecDeque<usize>> = BTreeMap::new();
+
+    for (index, message) in run.messages.iter().enumerate() {
+        let (src, dest, kind) = (message.src, message.dest, message.kind());
+        if let Some(request) = exchanges.request(index) {
+            arrivals[request] = message.first_arrival().filter(|_| kind != "error");
+        } else if let Some(kind) = kind.strip_suffix("_ok") {
+            let requests = unpaired.entry((dest, src, kind)).or_default();
+            let is_received = |&it: &usize| run.messages[it].arrivals().any(|at| at < message.sent);
+            let oldest = requests.iter().position(is_received);
+            if let Some(request) = oldest.and_then(|at| requests.remove(at)) {
+                arrivals[request] = message.first_arrival();
+            }
+        } else if exchanges.reply(index).is_none() && message.first_arrival().is_some() {
+            unpaired
+                .entry((src, dest, kind))
+                .or_default()
+                .push_back(index);
+        }
+    }
+    arrivals
 }
 
 /// The mean of a count over the messages that had values.
@@ -319,6 +374,32 @@ mod tests {
              faster), 1.00 were replies, 1.00 carried no value (ping). On average, a message with \
              values carried 2.0 of them, and 0.8 were new to its receiver"
         );
+    }
+
+    #[test]
+    fn repeats_after_a_successful_reply_are_not_put_down_to_the_timer() {
+        let on_a_timer = [300, 400, 500];
+        let too_soon = [210, 230, 250];
+        for (reply, repeats, is_answered) in [
+            (r#"{"type":"ack","in_reply_to":1}"#, on_a_timer, true),
+            (r#"{"type":"copy_ok"}"#, on_a_timer, true),
+            (r#"{"type":"ack","in_reply_to":1}"#, too_soon, false),
+            (r#"{"type":"error","in_reply_to":1}"#, on_a_timer, false),
+            (r#"loss {"type":"ack","in_reply_to":1}"#, on_a_timer, false),
+            (r#"{"type":"ping_ok"}"#, on_a_timer, false),
+        ] {
+            let copies = repeats.map(|at| format!(r#"{at} n0 n1 {{"type":"copy","values":[5]}}"#));
+            let copies = copies.join("\n");
+            let text = describe(&format!("{BATCHES}\n221 n1 n0 {reply}\n{copies}"), 6.0);
+
+            text.assert_contains(&format!("after {} ms", repeats[0] - 200));
+            assert_eq!(
+                text.contains("successful reply"),
+                is_answered,
+                "{reply}: {text}"
+            );
+            assert_eq!(text.contains("round trip"), !is_answered, "{reply}: {text}");
+        }
     }
 
     #[test]
