@@ -66,8 +66,8 @@ pub struct Focus<'a> {
     pub followed: Vec<Key>,
     /// Facts derived only from the history.
     pub facts: Vec<String>,
-    /// Whether the result is too high. Stale replies and overwritten values, which only lose data,
-    /// are then not pointed out.
+    /// Whether the result is too high. Stale replies, overwritten values and replies from memory,
+    /// which only miss data, are then not pointed out.
     pub is_too_high: bool,
 }
 
@@ -184,7 +184,7 @@ impl Timeline {
         if !focus.is_too_high && shown.iter().any(|&index| run.messages[index].is_stale) {
             facts.push(STALE_READS.into());
         }
-        facts.extend(describe_local_reply(exchanges, focus));
+        facts.extend(describe_local_reply(exchanges, focus).filter(|_| !focus.is_too_high));
         facts.extend_from_slice(&focus.facts);
         let specific_facts = facts.len();
         facts.extend_from_slice(exchanges.totals());

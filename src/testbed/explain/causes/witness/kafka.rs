@@ -81,6 +81,16 @@ fn has_returned(poll: &Operation<'_>, key: &str, send: &Operation<'_>) -> bool {
         .any(|(_, message)| Some(message) == message_of(send))
 }
 
+/// Whether an operation is a poll of `key` that had not ended when a `send` began.
+fn is_later_poll(operation: &Operation<'_>, key: &str, send: &Operation<'_>) -> bool {
+    let requested = operation
+        .request
+        .get("offsets")
+        .and_then(|all| all.get(key));
+    let is_later = operation.ended.is_none_or(|ended| ended > send.begun);
+    operation.kind == "poll" && requested.is_some() && is_later
+}
+
 /// Whether a poll began after a `send` to `key` was acknowledged, and asked for its offset, but
 /// returned nothing that high.
 fn has_missed(poll: &Operation<'_>, key: &str, send: &Operation<'_>) -> bool {
@@ -165,8 +175,15 @@ impl<'a> Logs<'a> {
         if let Some(returned) = first_poll.and_then(|poll| poll.ended) {
             let delay = duration(returned.time - send.begun.time);
             summary += &format!(", and a poll returned it {delay} after it was sent");
-        } else {
+        } else if self
+            .run
+            .operations
+            .iter()
+            .any(|it| is_later_poll(it, key, send))
+        {
             summary += ", and no poll returned it";
+        } else {
+            summary += ", and no client polled its key afterwards";
         }
 
         // A later poll replaces an earlier one, which leaves each node's last.

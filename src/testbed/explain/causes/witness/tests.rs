@@ -131,6 +131,88 @@ fn a_high_sum_is_not_put_down_to_a_lost_update() {
     assert!(!has_note(&raised));
 }
 
+/// Explains a final read of `sum`. n0 acknowledges +1 and +2, ignores +4, and gets `last_delta` at
+/// 500 ms. Each of its `writes` is a time, a key and a number.
+fn explain_writes(writes: &[(u64, &str, i64)], last_delta: i64, sum: i64) -> String {
+    let mut sample = Sample::new(&["n0"]);
+    let add = |delta| format!(r#""op":"add","delta":{delta}"#);
+    for (at, delta) in [(10, 1), (30, 2), (500, last_delta)] {
+        sample.add_op([at, at + 9], (0, "n0"), &add(delta), "");
+    }
+    sample.begin_send(50, "c1", "n0", r#""type":"add""#);
+    sample.add_to_history(50, "c1", "invoke", &add(4));
+    sample.add_to_history(60, "c1", "info", &add(4));
+
+    for &(at, key, number) in writes {
+        let call = |kind| format!(r#""type":{kind},"key":"{key}""#);
+        sample.call_service(
+            at,
+            "n0",
+            "seq-kv",
+            &call(r#""read""#),
+            r#""type":"read_ok""#,
+        );
+        let write = format!(r#"{},"value":{number}"#, call(r#""write""#));
+        sample.call_service(at + 1, "n0", "seq-kv", &write, WRITE_OK);
+    }
+    sample.add_op([900, 910], (0, "n0"), READ, &format!(r#""value":{sum}"#));
+    sample.explain(None).timeline().text(200)
+}
+
+#[test]
+fn a_high_sum_is_shown_with_the_first_write_above_all_increments() {
+    let writes = [
+        (100, "a", 7),
+        (200, "a", 14),
+        (300, "a", 21),
+        (600, "a", 40),
+    ];
+    for (last_delta, sum) in [(10, 40), (10, 21), (-3, 40)] {
+        let text = explain_writes(&writes, last_delta, sum);
+        text.assert_contains_all(&["value=7", "value=14", "write at 0.201 s"]);
+        text.assert_lacks("value=21");
+        text.assert_lacks("sent no message");
+    }
+}
+
+#[test]
+fn keys_are_added_up_only_if_that_gives_the_high_sum() {
+    let writes = [(100, "a", 6), (200, "b", 6), (600, "b", 16)];
+    explain_writes(&writes, 10, 22).assert_contains("write at 0.201 s");
+    explain_writes(&writes, 10, 32).assert_lacks("seq-kv  write");
+}
+
+#[test]
+fn a_correct_flush_of_several_increments_is_not_blamed() {
+    let flushes = [(1, "a", 0), (31, "a", 3), (100, "a", 7), (501, "a", 17)];
+    explain_writes(&flushes, 10, 34).assert_lacks("seq-kv  write");
+}
+
+#[test]
+fn a_key_that_holds_no_sum_is_not_blamed() {
+    let with_clock = [(1, "clock", 1_000_000), (600, "a", 17)];
+    explain_writes(&with_clock, 10, 34).assert_lacks("seq-kv  write");
+
+    let with_decrements = [(100, "plus", 7), (600, "minus", 9)];
+    explain_writes(&with_decrements, -9, 12).assert_lacks("seq-kv  write");
+}
+
+#[test]
+fn polls_that_nobody_sent_say_nothing_about_a_message() {
+    for (at, key, has_polled) in [(50, 7, true), (50, 8, false), (1, 7, false)] {
+        let mut sample = Sample::new(&["n0"]);
+        let send = r#""op":"send","key":"7","msg":21"#;
+        sample.begin_send(10, "c0", "n0", r#""type":"send""#);
+        sample.add_to_history(10, "c0", "invoke", send);
+        sample.add_to_history(20, "c0", "info", send);
+        let poll = format!(r#""op":"poll","offsets":{{"{key}":0}}"#);
+        sample.add_op([at, at + 1], (1, "n0"), &poll, r#""msgs":{}"#);
+
+        let text = sample.explain(Some("7/21")).conclusion;
+        assert_eq!(text.contains("no poll returned"), has_polled, "{text}");
+    }
+}
+
 #[test]
 fn a_shared_offset_is_shown_with_both_writes() {
     let mut sample = Sample::new(&["n0", "n1"]);

@@ -8,6 +8,8 @@
 //! service. It also flags stale replies, which have an outdated value, and writes over a value that
 //! the writer had not seen.
 
+mod excess;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -23,7 +25,7 @@ use crate::workloads::{Contradiction, Mark, Problems};
 /// The maximum number of nodes whose sums are listed.
 const MAX_NODES: usize = 6;
 
-/// For each wrong read, show the last message from at most this many peers.
+/// For each wrong read, show the last message from at most this many peers, and as many late ones.
 const MAX_PEERS: usize = 2;
 
 /// This many requests are enough to show that increments overlap.
@@ -70,9 +72,6 @@ enum Suspects {
     /// Also those that stored the same number again. That is usually harmless, but loses an
     /// increment if two nodes read 5 and write 6.
     AllWrites,
-    /// Those that raised the key's highest number so far by more than their increment. No other can
-    /// make a sum of positive increments too high.
-    Surpluses,
 }
 
 /// A `write` or `cas` call that may have made the sum wrong.
@@ -137,7 +136,7 @@ fn find_bad_call<'a>(
                         .get(other)
                         .is_some_and(|&served| served > position)
             };
-            if let Some(add) = add.filter(|_| suspects != Suspects::Surpluses)
+            if let Some(add) = add
                 && !exchanges
                     .sent_during(add, Duration::ZERO)
                     .iter()
@@ -150,20 +149,13 @@ fn find_bad_call<'a>(
 
         let new = number_in(&messages[call]);
         let change = old.zip(new).map(|(old, new)| new.wrapping_sub(old));
-        let is_harmless = match suspects {
-            Suspects::Changes => change == Some(0),
-            Suspects::AllWrites => false,
-            Suspects::Surpluses => change.is_some_and(|change| change <= 0),
-        };
-        if is_harmless {
+        if suspects == Suspects::Changes && change == Some(0) {
             continue;
         }
 
         // Compare the change with the increment if both are known. Otherwise, ask the ledger
         // whether the write replaced a value that the node had not seen.
         let is_bad = match (add, change) {
-            (Some(add), Some(change)) if suspects == Suspects::Surpluses => change > delta(add),
-            _ if suspects == Suspects::Surpluses => false,
             (Some(add), Some(change)) => change != delta(add),
             _ => exchanges.ledger().overwrites.contains_key(&call),
         };
@@ -313,6 +305,16 @@ impl<'a> Increments<'a> {
         stale
     }
 
+    fn find_owners(&self, exchanges: &Exchanges<'a>) -> Owners<'a> {
+        let mut owners = Owners::new();
+        for add in &self.adds {
+            for index in exchanges.sent_during(add, Duration::ZERO) {
+                owners.entry(index).or_default().push(add);
+            }
+        }
+        owners
+    }
+
     /// Finds the first [bad update](find_bad_call) to any of the keys in `focus`. Returns its
     /// increment (if unambiguous) and the messages to show.
     fn find_bad_update(
@@ -321,13 +323,7 @@ impl<'a> Increments<'a> {
         focus: &Focus<'a>,
     ) -> Option<(Option<&'a Operation<'a>>, Vec<usize>)> {
         let ledger = exchanges.ledger();
-        let mut owners = Owners::new();
-        for add in &self.adds {
-            for index in exchanges.sent_during(add, Duration::ZERO) {
-                owners.entry(index).or_default().push(add);
-            }
-        }
-
+        let owners = self.find_owners(exchanges);
         let find_first = |suspects| {
             focus
                 .followed
@@ -336,11 +332,7 @@ impl<'a> Increments<'a> {
                 .filter_map(|calls| find_bad_call(exchanges, &owners, calls, suspects))
                 .min_by_key(|update| update.call)
         };
-        let update = if focus.is_too_high {
-            find_first(Suspects::Surpluses)?
-        } else {
-            find_first(Suspects::Changes).or_else(|| find_first(Suspects::AllWrites))?
-        };
+        let update = find_first(Suspects::Changes).or_else(|| find_first(Suspects::AllWrites))?;
         Some((update.add, update.evidence(exchanges, &owners)))
     }
 
@@ -424,6 +416,29 @@ impl<'a> Increments<'a> {
         }
     }
 
+    /// The last late messages and copies with any content to arrive before the node's wrong `read`,
+    /// or before its first read that was too high. Those that reached the node itself come first.
+    fn find_late_messages(&self, node: usize, read: &Operation<'_>) -> Vec<usize> {
+        let first_wrong = self.find_excessive_read(node).unwrap_or(read);
+        let end = first_wrong.ended.unwrap_or(first_wrong.begun);
+
+        let mut late = Vec::new();
+        for (index, message) in self.run.messages.iter().enumerate() {
+            if message.is_late_or_copied()
+                && let Some(arrived) = message.arrivals().max().filter(|at| *at < end)
+                && content(&message.body.load()).next().is_some()
+            {
+                late.push((message.dest == Party::Node(node), arrived, index));
+            }
+        }
+        late.sort();
+        late.iter()
+            .rev()
+            .take(MAX_PEERS)
+            .map(|(.., index)| *index)
+            .collect()
+    }
+
     /// The witness for the increment whose number is `item`.
     fn witness_increment(&self, item: &str) -> Result<Witness<'a>, String> {
         let index = item.parse::<usize>().ok().and_then(|n| n.checked_sub(1));
@@ -462,15 +477,24 @@ impl<'a> Increments<'a> {
         }
 
         // Otherwise, the stored number itself may be wrong.
-        if let Some((add, evidence)) = self.find_bad_update(exchanges, focus) {
+        if sum(read) > Some(expected)
+            && let Some(excess) = self.find_excess(exchanges, focus, read)
+        {
+            self.show_excess(witness, exchanges, &excess);
+            return;
+        }
+        if !focus.is_too_high
+            && let Some((add, evidence)) = self.find_bad_update(exchanges, focus)
+        {
             focus.messages = evidence;
             witness.add_context(add);
             return;
         }
 
-        // No call is to blame. Show the last messages that the node received from its peers, and
-        // the increment after which its sums became wrong.
+        // No call is to blame. Show the last messages that the node received from its peers, any
+        // late ones, and the increment after which its sums became wrong.
         self.add_last_deliveries(focus, node, exchanges);
+        focus.messages.extend(self.find_late_messages(node, read));
         if !focus.is_too_high
             && let Some(add) = self.find_divergence(node)
         {
