@@ -298,6 +298,10 @@ fn a_counters_summary_shows_every_late_message_and_copy() {
     let story = "nodes 3\n0 duplicate n0 n2 after 500\n0 delay n2 n0 by 700\n0 add n1 1\n";
     let summary = trace_text(0, "late-counter", "", story).stdout.unwrapped();
     summary.assert_contains_all(&["a copy", "700 ms late"]);
+
+    let again = testbed(&dir("late-counter"), "trace n1");
+    let trace = run_command(0, again).stdout.unwrapped();
+    trace.assert_contains_all(&["a copy", "700 ms late"]);
 }
 
 #[test]

@@ -207,7 +207,7 @@ impl Account<'_> {
 }
 
 /// Lists the messages that the story delayed or duplicated, and that none of the `traces` shows.
-fn describe_other_late_messages(run: &Recorded<'_>, traces: &[Explanation]) -> String {
+pub fn describe_other_late_messages(run: &Recorded<'_>, traces: &[Explanation]) -> String {
     let rows = traces.iter().flat_map(|trace| &trace.sentences);
     let shown: BTreeSet<usize> = rows.filter_map(|row| row.message).collect();
     let others = (0..run.messages.len())

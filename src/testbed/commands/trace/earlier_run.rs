@@ -7,6 +7,7 @@ use std::time::SystemTime;
 
 use hubcast::json::Json;
 
+use super::account::describe_other_late_messages;
 use crate::commands::maelstrom;
 use crate::explain::causes;
 use crate::explain::causes::wire::Wire;
@@ -88,7 +89,12 @@ fn trace_in_run(dir: &Path, item: Option<&str>) -> Result<String, String> {
     if run.is_story && run.workload().and_then(Subject::of) == Some(Subject::Broadcast) {
         Wire::new(&run).add_rows(slice::from_mut(&mut explanation));
     }
-    Ok(run.describe_interference(&explanation) + &explanation.text(&run))
+
+    let mut text = run.describe_interference(&explanation) + &explanation.text(&run);
+    if run.is_story {
+        text += &describe_other_late_messages(&run, &[explanation]);
+    }
+    Ok(text)
 }
 
 /// The consistency models that the run in `dir` was checked for, if its results name them.

@@ -13,7 +13,7 @@ use super::diagram::{self, Sentence};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
 use super::unanswered::Reason;
 use crate::nodes::diagnosis::{is_fatal, select_evidence};
-use crate::recording::reader::{Completion, LogLine, Operation, Recorded};
+use crate::recording::reader::{Completion, LogLine, Operation, Party, Recorded};
 use crate::support::terminal::{self, Style};
 use crate::support::words::{abridge, duration, list, plural, seconds, shorten_to};
 
@@ -123,7 +123,8 @@ impl Explanation {
         }
 
         // The sentences about a value call it "it", and a timeline has no heading that names it.
-        if follows_value && let Some(first) = rows.iter_mut().find(|row| !row.is_fault) {
+        let is_request = |row: &&mut Sentence| row.mark() == Some(LaneMark::Client);
+        if follows_value && let Some(first) = rows.iter_mut().find(is_request) {
             first.words = format!("{}: {}", self.title, first.words);
         }
         Timeline {
@@ -153,19 +154,18 @@ impl Explanation {
         lanes.into_iter().collect()
     }
 
-    /// Adds a sentence for each time that nodes were killed, restarted, paused or resumed between
-    /// the explanation's first and last events, unless it already lists its faults.
+    /// Adds the missing sentences for the outages that overlap the explanation's events, unless it
+    /// has a timeline's rows for its faults.
     pub fn add_outages(&mut self, run: &Recorded<'_>) {
         if self.sentences.iter().any(|row| row.is_fault) {
             return;
         }
 
-        let times = self.sentences.iter().map(|sentence| sentence.at);
+        let is_event = |row: &&Sentence| row.mark() != Some(LaneMark::Fault);
+        let times = self.sentences.iter().filter(is_event).map(|row| row.at);
         let Some((first, last)) = times.clone().min().zip(times.max()) else {
             return;
         };
-
-        let period = first..=last;
 
         // Nodes with the same event at the same time share a sentence: "n0 and n1 are killed".
         let mut events: BTreeMap<(Instant, &str), Vec<usize>> = BTreeMap::new();
@@ -176,13 +176,11 @@ impl Explanation {
                 } else {
                     ("paused", "resumed")
                 };
-                // An outage that ends within the period is shown from its start.
                 let (start, end) = (outage.start.time, outage.end.map(|end| end.time));
-                let end = end.filter(|end| period.contains(end));
-                if period.contains(&start) || end.is_some() {
+                if start <= last && end.is_none_or(|end| first <= end) {
                     events.entry((start, stopped)).or_default().push(node);
                 }
-                if let Some(end) = end {
+                if let Some(end) = end.filter(|end| (first..=last).contains(end)) {
                     events.entry((end, started)).or_default().push(node);
                 }
             }
@@ -191,7 +189,9 @@ impl Explanation {
         for ((at, verb), nodes) in events {
             let words = format!("{} {verb}", run.subject(&nodes, ["is", "are"]));
             let sentence = Sentence::at_nodes(at, &nodes, LaneMark::Fault, words);
-            self.sentences.push(sentence);
+            if !self.sentences.contains(&sentence) {
+                self.sentences.push(sentence);
+            }
         }
     }
 
@@ -239,6 +239,16 @@ impl Recorded<'_> {
     pub(super) fn subject(&self, nodes: &[usize], [one, many]: [&str; 2]) -> String {
         let verb = if nodes.len() == 1 { one } else { many };
         format!("{} {verb}", self.names(nodes))
+    }
+
+    /// Says "n0 is down" or "n0 is paused" if `party` is a node that stopped and never came back.
+    pub(super) fn describe_final_outage(&self, party: Party) -> Option<String> {
+        let Party::Node(node) = party else {
+            return None;
+        };
+        let outage = self.outages[node].last().filter(|it| it.end.is_none())?;
+        let state = if outage.is_kill { "down" } else { "paused" };
+        Some(format!("{} is {state}", self.nodes[node]))
     }
 
     /// Describes the first fatal error that a node logged during or just after this period, if any.

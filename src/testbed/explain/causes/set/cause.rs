@@ -378,13 +378,14 @@ impl<'a> Spread<'a> {
 
         // The node certainly had the value if it returned it once, or got it from a client. A later
         // message with values may then have replaced the node's set, so quote the last to arrive.
+        // One that is late or a copy is worth quoting in any case.
         let is_from_client = message.is_none();
         let had_value = last_with.is_some() || is_from_client;
         let traffic = &self.values.value_traffic;
-        if had_value
-            && let Some(read) = first_without
+        if let Some(read) = first_without
             && let Some(&(arrived, suspect)) = traffic.delivered_before(node, read.ended).last()
             && arrived > since
+            && (had_value || suspect.is_late_or_copied())
         {
             let src = self.run.name(suspect.src);
             let kind = suspect.kind();

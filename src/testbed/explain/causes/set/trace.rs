@@ -91,6 +91,9 @@ impl Spread<'_> {
         let describe_wait = |message| self.describe_wait(message);
         sentences.extend(self.describe_deliveries(self.first_hops(), describe_wait));
         sentences.extend(self.describe_deliveries(self.redeliveries(), |_| " again".into()));
+        if !self.run.is_story {
+            sentences.extend(self.describe_deliveries(self.first_copies(), |_| String::new()));
+        }
 
         sentences.extend(self.describe_drops(self.harmful_drops()));
         sentences.extend(self.describe_heal());
@@ -146,6 +149,21 @@ impl Spread<'_> {
             later.min_by_key(|hop| hop.at)
         }));
         hops.into_iter()
+    }
+
+    /// The first of the network's copies of the value to reach each node, of those that have no
+    /// other sentence. In a story, [`wire`](super::wire) adds them all.
+    fn first_copies(&self) -> impl Iterator<Item = Hop> {
+        let described = BTreeSet::from_iter(self.described_passages());
+        let mut copies: Vec<Hop> = self
+            .carriers
+            .iter()
+            .flat_map(|&index| self.delivered_hops(index))
+            .filter(|hop| hop.timing.is_copy() && !described.contains(&(hop.message, hop.timing)))
+            .collect();
+        copies.sort_by_key(|hop| (hop.dest, hop.at));
+        copies.dedup_by_key(|hop| hop.dest);
+        copies.into_iter()
     }
 
     /// The hop that ended with this `arrival`, if the value came from a node.

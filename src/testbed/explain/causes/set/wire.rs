@@ -168,10 +168,13 @@ impl Spread<'_> {
         let (sendings, others) = rows.into_iter().partition(|row| {
             row.mark() == Some(LaneMark::Sent) && !late_arrivals.contains(&row.at)
         });
-        trace.sentences.splice::<_, Vec<_>>(1..1, sendings);
+        let is_request = |row: &Sentence| row.mark() == Some(LaneMark::Client);
+        let start = trace.sentences.iter().position(is_request).unwrap_or(0) + 1;
+        trace.sentences.splice::<_, Vec<_>>(start..start, sendings);
         trace.sentences.extend::<Vec<_>>(others);
         let summary = self.summarize_omitted(&omitted, &copies);
         trace.sentences.extend(summary);
+        trace.add_outages(self.run);
         trace.sentences.sort_by_key(|row| row.at);
     }
 
@@ -235,8 +238,9 @@ impl Spread<'_> {
         }
 
         let Some(at) = passage.arrived() else {
-            let words = match timing {
-                Timing::OnTime => {
+            let words = match (timing, self.run.describe_final_outage(message.dest)) {
+                (_, Some(outage)) => format!("{named} never arrives: {outage}"),
+                (Timing::OnTime, None) => {
                     format!("{from} sends {to} {body}, which has not arrived by the end")
                 }
                 _ => format!("not delivered by the end: {named}"),

@@ -1,6 +1,7 @@
 //! What a node got last goes by arrival, and counts copies.
 
 use super::sample::Sample;
+use crate::explain::causes::explain;
 use crate::explain::causes::flights::{End, find_flights};
 use crate::explain::causes::timeline::{Exchanges, Focus, Timeline};
 use crate::test_text::Text;
@@ -41,6 +42,36 @@ fn a_wrong_sum_is_shown_with_the_last_message_to_arrive() {
         let text = sample.explain(None).timeline().text(200);
         text.assert_contains_all(&["total=50", "0.500 s", "total=70"]);
     }
+}
+
+#[test]
+fn a_high_sum_is_shown_with_a_copy_that_other_messages_followed() {
+    let [_, copied @ ..] = send_late(r#""type":"plus","amount":50"#);
+    for mut sample in copied {
+        sample.add_op([10, 11], (1, "n1"), r#""op":"add","delta":50"#, "");
+        sample.add_op([600, 601], (1, "n1"), r#""op":"add","delta":20"#, "");
+        sample.send([602, 610], "n1", "n0", r#""type":"plus","amount":20"#);
+        sample.add_op([900, 901], (0, "n0"), READ, r#""value":120"#);
+
+        let text = sample.explain(None).timeline().text(200);
+        text.assert_contains_all(&["amount=50", "a copy arrived at 0.500 s"]);
+    }
+}
+
+#[test]
+fn a_values_trace_shows_its_copy_and_one_that_came_before_its_loss() {
+    let [_, mut sample, _] = send_late(r#""type":"state","values":[5]"#);
+    broadcast(&mut sample, 10, 5);
+    broadcast(&mut sample, 100, 6);
+    sample.send([102, 110], "n1", "n0", r#""type":"state","values":[5,6]"#);
+    sample.add_op([900, 901], (0, "n0"), READ, r#""ranges":[[5,5]]"#);
+
+    let files = sample.into_files();
+    let [kept, lost] = ["5", "6"].map(|value| explain(&files.parse(), Some(value)).unwrap());
+    kept.timeline()
+        .text(200)
+        .assert_contains("0.500 s  n0 receives a copy");
+    lost.conclusion.assert_contains(r#"{"values":[5]}"#);
 }
 
 #[test]

@@ -3,10 +3,11 @@
 use hubcast::time::Instant;
 
 use super::sample::Sample;
-use super::{SENT_ONCE, conclusion, explanation};
-use crate::explain::causes::LaneMark;
+use super::{SENT_ONCE, conclusion, explanation, files};
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::timeline::{Exchanges, Focus, Timeline};
+use crate::explain::causes::wire::Wire;
+use crate::explain::causes::{LaneMark, explain};
 use crate::test_text::Text;
 
 #[test]
@@ -21,6 +22,34 @@ fn log_lines_push_out_no_other_row() {
         let mut rows = trace.timeline().rows;
         rows.retain(|row| row.mark() != Some(LaneMark::Event));
         assert_eq!(rows, events);
+    }
+}
+
+#[test]
+fn a_trace_shows_each_outage_that_overlaps_its_messages() {
+    let trace = |faults: &str| {
+        let files = files(&format!(
+            r#"{faults}
+            300 c0 n0 broadcast 6
+            300 n0 n1 {{"type":"gossip","value":6}}
+            600 n0 n1 {{"type":"gossip","value":6}}
+            900 c1 n1 read [[6,6]]"#
+        ));
+        let run = files.parse();
+        let mut traces = [explain(&run, Some("6")).unwrap()];
+        Wire::new(&run).add_rows(&mut traces);
+        traces[0].text(&run)
+    };
+
+    for (faults, kills) in [
+        ("100 kill 2", 1),
+        ("310 kill 2", 1),
+        ("400 kill 2\n500 start 2", 1),
+        ("100 kill 2\n200 start 2", 0),
+        ("700 kill 2", 0),
+    ] {
+        let text = trace(faults);
+        assert_eq!(text.matches("n2 is killed").count(), kills, "{text}");
     }
 }
 

@@ -32,7 +32,7 @@ pub struct Kind<'a> {
     owner: Option<usize>,
     src: Party,
     message_type: &'a str,
-    is_dropped: bool,
+    has_met_fault: bool,
     informs_focus: bool,
 }
 
@@ -55,7 +55,8 @@ struct Clues {
     informs_focus: bool,
     /// The same, for the node of the last operation, which exposes the problem.
     informs_last_node: bool,
-    is_dropped: bool,
+    /// Whether it or its reply was delayed or duplicated, or never arrived.
+    has_met_fault: bool,
     /// Whether its reply is an error.
     is_rejected: bool,
 }
@@ -184,7 +185,7 @@ fn score_message<'a>(
         owner,
         src: message.src,
         message_type: message.kind(),
-        is_dropped: clues.is_dropped,
+        has_met_fault: clues.has_met_fault,
         informs_focus: clues.informs_focus,
     };
     let score = clues.score(focus);
@@ -220,13 +221,15 @@ impl Clues {
         let is_answered_call_from_last_node =
             owner.is_none() && reply.is_some() && nodes.last() == Some(&message.src);
 
+        let has_met_fault =
+            |it: usize| messages[it].is_late_or_copied() || messages[it].first_arrival().is_none();
         Some(Clues {
             owner,
             has_value: contains(&body, &focus.values) || contains(&reply_body, &focus.values),
             has_key: contains(&body, &focus.keys),
             informs_focus: nodes.contains(&informed),
             informs_last_node: nodes.last() == Some(&informed) || is_answered_call_from_last_node,
-            is_dropped: message.dropped().is_some(),
+            has_met_fault: has_met_fault(index) || reply.is_some_and(has_met_fault),
             is_rejected: exchanges.error(index).is_some(),
         })
     }
@@ -235,6 +238,7 @@ impl Clues {
     /// irrelevant message gets no row, whatever its score.
     fn is_relevant(&self, message: &Message<'_>, focus: &Focus<'_>) -> bool {
         let is_to_service = matches!(message.dest, Party::Service(_));
+        let is_dropped = message.dropped().is_some();
 
         if let Some(owner) = self.owner {
             // An operation also owns what its node sends just after replying. A service call at
@@ -248,14 +252,14 @@ impl Clues {
             // If several operations are in focus, a dropped message only matters if it was meant
             // for one of their nodes, or had a value in focus.
             let is_only_operation = focus.nodes().count() == 1;
-            return !self.is_dropped || is_only_operation || self.informs_focus || self.has_value;
+            return !is_dropped || is_only_operation || self.informs_focus || self.has_value;
         }
 
         // The message has no owner. A service call then only matters if it updates a key in focus
         // with a value in focus, and a dropped message if a node in focus missed such a value.
         if is_to_service {
             self.has_value && self.has_key && message.kind() != "read"
-        } else if self.is_dropped {
+        } else if is_dropped {
             self.has_value && self.informs_focus
         } else {
             // If the problem is about a key, a message without it is about something else.
@@ -274,7 +278,7 @@ impl Clues {
             (self.owner.is_some_and(is_last), 15),
             (self.has_key, 10),
             (self.informs_focus, 10),
-            (self.is_dropped || self.is_rejected, 10),
+            (self.has_met_fault || self.is_rejected, 10),
         ];
         merits
             .iter()

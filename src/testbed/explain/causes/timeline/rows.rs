@@ -211,7 +211,10 @@ fn describe_transit(exchanges: &Exchanges<'_>, index: usize, passage: &Passage) 
     }
 
     let Some(arrived) = passage.arrived() else {
-        return Some("still in flight when the run ended".into());
+        return Some(match exchanges.run.describe_final_outage(message.dest) {
+            Some(outage) => format!("never arrived: {outage}"),
+            None => "still in flight when the run ended".into(),
+        });
     };
     let is_slow =
         passage.timing != Timing::OnTime || arrived.time - message.sent.time > SLOW_DELIVERY;

@@ -235,12 +235,13 @@ impl ServiceCall {
     }
 }
 
-/// The rows for a message: the message, any non-empty reply, and any write cited in a note.
+/// The rows for a message: the message, its reply if that is stale, dropped or has content, and any
+/// write cited in a note.
 fn rows_for(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<usize> {
     let run = exchanges.run;
     let is_informative = |reply: &usize| {
         let reply = &run.messages[*reply];
-        reply.is_stale || content(&reply.body.load()).next().is_some()
+        reply.is_stale || reply.dropped().is_some() || content(&reply.body.load()).next().is_some()
     };
     let mut rows = vec![index];
     rows.extend(exchanges.reply(index).filter(is_informative));

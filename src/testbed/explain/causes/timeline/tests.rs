@@ -197,3 +197,36 @@ fn an_update_that_writes_only_to_another_key_shows_that_write() {
         .text(200)
         .assert_contains("n0 -> seq-kv  write key=8");
 }
+
+#[test]
+fn of_many_calls_the_one_that_met_a_fault_is_shown() {
+    for (fault, expected) in [
+        ("call", "n0 -> n6  tell  (DROPPED: partition)"),
+        ("reply", "n6 -> n0  tell_ok  (DROPPED: partition)"),
+        ("kill", "n6 is down"),
+    ] {
+        let nodes = ["n0", "n1", "n2", "n3", "n4", "n5", "n6", "n7"];
+        let mut sample = Sample::new(&nodes);
+        sample.add_op([10, 90], (1, "n0"), READ, "");
+        let call = r#""type":"tell","msg_id":1"#;
+        let reply = r#""type":"tell_ok","in_reply_to":1"#;
+        for &peer in &nodes[1..] {
+            match (peer, fault) {
+                ("n6", "call") => sample.drop(11, "n0", peer, call),
+                ("n6", "reply") => {
+                    sample.send([11, 12], "n0", peer, call);
+                    sample.drop(13, peer, "n0", reply);
+                }
+                ("n6", _) => {
+                    sample.add_event(5, "kill", r#""nodes":[6]"#);
+                    sample.begin_send(11, "n0", peer, call);
+                }
+                _ => sample.call_service(11, "n0", peer, r#""type":"tell""#, r#""type":"ok""#),
+            }
+        }
+
+        let text = timeline(sample).text(200);
+        text.assert_contains(expected);
+        text.assert_lacks("n5");
+    }
+}
