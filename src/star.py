@@ -41,27 +41,28 @@ class Link:
 
     Only progress makes us send at once. If a duplicate did, messages would multiply.
     """
-    def __init__(self, is_batching: bool) -> None:
-        self.is_batching = is_batching  # whether a new value waits for others
-        self.acked = 0                  # how many of our values it has acknowledged
-        self.unacked = []               # the values after those, each kept until its ack
-        self.sent = 0                   # how many of our values we have sent at least once
-        self.received = 0               # how many values we have received from it: our ack
-        self.flush_at = NEVER           # when to send the values that we have not sent yet
-        self.retransmit_at = NEVER      # when to stop waiting for an ack of the others
-        self.ack_at = NEVER             # when to send our ack if it cannot piggyback
-        self.has_backlog = False        # whether the last delta left values out
+    def __init__(self, always_batches: bool) -> None:
+        self.always_batches = always_batches  # whether a new value waits for others
+
+        self.acked = 0              # how many of our values it has acknowledged
+        self.unacked = []           # the values after those, each kept until it is acknowledged
+        self.sent = 0               # how many of our values we have sent at least once
+        self.received = 0           # how many values we have received from it: our ack
+        self.flush_at = NEVER       # when to send the values that we have not sent yet
+        self.retransmit_at = NEVER  # when to stop waiting for an ack of the others
+        self.ack_at = NEVER         # when to send our ack if it cannot piggyback
+        self.has_backlog = False    # whether the last delta left values out
 
     def queue(self, now: float, value: bytes) -> None:
         """Appends a value to our stream, and sets the batch timer. It sends nothing."""
         wait = self.batch_time()
         self.unacked.append(value)
-        if not self.has_backlog:  # A new value never postpones a batch.
-            self.flush_at = min(self.flush_at, now + wait)
+        if not self.has_backlog:
+            self.flush_at = min(self.flush_at, now + wait)  # A new value never postpones a batch.
 
     def batch_time(self) -> float:
         """How long the next value may wait for others. A busy leaf batches too."""
-        return BATCH_TIME if self.is_batching or count_to_fill(self.unacked, BUSY_LINK) else 0
+        return BATCH_TIME if self.always_batches or count_to_fill(self.unacked, BUSY_LINK) else 0
 
     def deadline(self) -> float:
         return min(self.flush_at, self.retransmit_at, self.ack_at)
@@ -72,7 +73,7 @@ class Link:
             return None
 
         values = self.next_values()
-        delta = dict(offset=self.acked, values=join(values), ack=self.received)
+        delta = {"offset": self.acked, "values": join(values), "ack": self.received}
         self.sent = self.acked + len(values)
         self.has_backlog = len(values) < len(self.unacked)
 
@@ -95,7 +96,7 @@ class Link:
         return values
 
     def handle_ack(self, now: float, ack: int) -> None:
-        # A lower ack was delayed. A higher one was meant for an earlier run of this node.
+        # An ack up to `acked` is old news. One above `sent` was meant for us before a restart.
         if ack <= self.acked or ack > self.sent:
             return
 
@@ -137,7 +138,7 @@ def init(name, nodes):
         raise ValueError("node_id and node_ids must name nodes")
 
     me, is_hub = name, name == nodes[0]
-    links = {node: Link(is_batching=is_hub) for node in (nodes[1:] if is_hub else nodes[:1])}
+    links = {node: Link(always_batches=is_hub) for node in (nodes[1:] if is_hub else nodes[:1])}
 
 
 def add_value(value, sender):

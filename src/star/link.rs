@@ -23,7 +23,7 @@ use super::message::{self, Field, Fields, Value};
 /// 390 ms. Challenge 3d allows a median of 400 ms and a maximum of 600 ms.
 const BATCH_TIME: Duration = Duration::from_millis(190);
 
-/// How long an ack waits to piggyback on a delta with values. After that, it is sent on its own.
+/// How long an ack waits for a delta to ride on. After that, a delta is sent for its sake.
 const ACK_DELAY: Duration = Duration::from_millis(1000);
 
 /// How long a node waits for an ack before retransmitting. This must exceed one round trip
@@ -77,7 +77,7 @@ impl Delta {
 pub struct Link {
     pub neighbour: String,
     /// Whether a new value waits for others to share its delta, instead of leaving at once.
-    is_batching: bool,
+    always_batches: bool,
 
     /// How many of our values the neighbour has acknowledged. This is the offset of `unacked[0]`.
     acked: usize,
@@ -101,10 +101,10 @@ pub struct Link {
 
 impl Link {
     /// A link with both streams empty, and no timer running.
-    pub fn new(neighbour: &str, is_batching: bool) -> Link {
+    pub fn new(neighbour: &str, always_batches: bool) -> Link {
         Link {
             neighbour: neighbour.into(),
-            is_batching,
+            always_batches,
             ..Link::default()
         }
     }
@@ -122,9 +122,9 @@ impl Link {
         expire_by(&mut self.flush_at, now + wait);
     }
 
-    /// How long the next value may wait for others.
+    /// How long a value that is about to be queued may wait for others.
     fn batch_time(&self) -> Duration {
-        if self.is_batching {
+        if self.always_batches {
             return BATCH_TIME;
         }
 
@@ -145,7 +145,8 @@ impl Link {
     /// Returns a delta if any timer has expired, and counts it as sent.
     pub fn transmit(&mut self, now: Instant) -> Option<Delta> {
         debug_assert!((self.acked..=self.acked + self.unacked.len()).contains(&self.sent));
-        if self.deadline().is_none_or(|time| time > now) {
+        let is_due = self.deadline().is_some_and(|time| time <= now);
+        if !is_due {
             return None;
         }
 
@@ -188,8 +189,8 @@ impl Link {
 
     /// Forgets the values that the neighbour has acknowledged.
     fn handle_ack(&mut self, now: Instant, ack: usize) {
-        // A delayed message carries a stale ack. An ack for values that we have not sent was meant
-        // for an earlier run of this node.
+        // An ack can be old news, or even go backwards if its delta was delayed. One for values
+        // that we have not sent was meant for this node before a restart.
         if ack <= self.acked || ack > self.sent {
             return;
         }
@@ -216,14 +217,14 @@ impl Link {
         }
 
         // Heavy load: the sender of a full delta can send nothing new until it has our ack. Only
-        // progress gets that at once. If a duplicate did, the reply could be duplicated in turn,
+        // new values get that at once. If a duplicate did, the reply could be duplicated in turn,
         // and messages would multiply.
         if end > self.received && count_to_fill(values, FULL_DELTA).is_some() {
             self.ack_at = Some(now);
         }
 
-        // This also claims every value before `offset`. That is safe only because every delta
-        // starts at an ack of ours, so there is no gap (unless we have restarted since).
+        // Jumping to `end` is safe only because every delta starts at an ack of ours. We thus have
+        // all the values before `offset`, unless we have restarted since.
         self.received = self.received.max(end);
     }
 

@@ -73,9 +73,8 @@ fn apply(diff: &str) -> [String; 5] {
 
     let mut file = None;
     for hunk in diff.split_terminator("\n\n") {
-        if let Some(named) = hunk.strip_prefix("# ") {
-            file = FILES.iter().position(|path| named.starts_with(path));
-        }
+        let is_named = |path| hunk.starts_with(&format!("# {path}"));
+        file = FILES.iter().position(is_named).or(file);
         let text = &mut files[file.expect("a diff names one of the star's files")];
 
         let [old, new] = ['+', '-'].map(|other| {

@@ -169,10 +169,10 @@ fn the_report_draws_any_hub_in_the_centre() {
 fn the_report_takes_no_variation_for_the_star() {
     let page = &mut Page::start();
     let run = "workload broadcast --node-count 3 --rate 40 --time-limit 2 --quiet 3 --bin";
-    let delta = "delta = dict(offset=self.acked, values=join(values)";
-    let once = "delta = dict(offset=self.sent, values=join(values[self.sent - self.acked:])";
+    let delta = r#"delta = {"offset": self.acked, "values": join(values)"#;
+    let once = r#"delta = {"offset": self.sent, "values": join(values[self.sent - self.acked:])"#;
     let whole = "self.all = getattr(self, 'all', [])[:self.acked] + values; \
-                 delta = dict(offset=0, values=join(self.all)";
+                 delta = {'offset': 0, 'values': join(self.all)";
 
     for (name, to) in [("each-once", once), ("whole-stream", whole)] {
         let program = edit(name, "src/star.py", delta, to);

@@ -114,14 +114,14 @@ fn torture_fails_a_star_whose_timer_any_ack_stops() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_in_which_only_the_hub_retransmits() {
-    let wrong = TIMER.replace("count > 0", "count > 0 && self.is_batching");
+    let wrong = TIMER.replace("count > 0", "count > 0 && self.always_batches");
     assert_torture_fails("only-hub", (TIMER, &wrong));
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_in_which_only_leaves_retransmit() {
-    let wrong = TIMER.replace("count > 0", "count > 0 && !self.is_batching");
+    let wrong = TIMER.replace("count > 0", "count > 0 && !self.always_batches");
     assert_torture_fails("only-leaves", (TIMER, &wrong));
 }
 

@@ -31,7 +31,7 @@ const WRONG_STARS: [(&str, &str, &str); 11] = [
     (
         RESTART,
         "flush_at: Some(now)",
-        "flush_at: (!self.is_batching || their_epoch > 0).then_some(now)",
+        "flush_at: (!self.always_batches || their_epoch > 0).then_some(now)",
     ),
     (RESTART, HELLO, ""),
     (
@@ -187,7 +187,10 @@ fn a_sleepless_star_gets_no_pass_and_logs_only_its_replay() {
     let [printed, story, traced] = Home::new("sleepless-star").fail(&diff, "cargo test asleep");
 
     let (_, reason) = story.split_once(" say ").expect(&story);
-    assert!(reason.contains("n1 ") && reason.contains("deadline"));
+    assert!(
+        reason.contains("n0 ") && reason.contains(" 34690 "),
+        "{story}"
+    );
     assert!(
         traced.contains("awake") && !traced.contains("PASS"),
         "{traced}"
