@@ -156,7 +156,7 @@ fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layou
     if worst == Outcome::Pass || layout.is_verbose {
         screen.figures += &hubcast.recovery_rows(star, layout);
     }
-    screen.figures += &(end_table(&nodes, layout) + &describe_counts(&nodes, layout));
+    screen.figures += &(end_table(&nodes, worst, layout) + &describe_counts(&nodes, layout));
 
     let reports = nodes.iter().flat_map(|node| &node.report);
     for (label, path) in ["report:", ""].iter().zip(reports) {
@@ -166,8 +166,10 @@ fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layou
 }
 
 /// The blank line after the table. A warning about stalls takes its place, so that it always fits.
-fn end_table(nodes: &[Node], layout: Layout) -> String {
-    let mut warnings = nodes.iter().flat_map(|node| &node.summary.stall_warning);
+/// After a failure, only a run that failed can have one.
+fn end_table(nodes: &[Node], worst: Outcome, layout: Layout) -> String {
+    let deciding = nodes.iter().filter(|node| node.summary.outcome == worst);
+    let mut warnings = deciding.flat_map(|node| &node.summary.stall_warning);
     warnings
         .next()
         .map_or("\n".into(), |text| layout.warning(text))
@@ -293,6 +295,10 @@ mod tests {
             assert_eq!(text.matches("stalled").count(), 1, "in:\n{text}");
             assert_eq!(text.lines().count(), idle.lines().count());
         }
+
+        let crashed = Summary::new(&Err(Failure::of(0, "n0 died")), notes_width("star"));
+        let dirs = [Path::new("none"); 2];
+        report(&run(300), crashed, dirs, Layout::for_terminal()).assert_lacks("stalled");
     }
 
     #[test]
