@@ -6,7 +6,9 @@ const globals = require('globals');
 
 // The scripts of `play` share one global scope, so each may use what the others declare.
 const PLAY = 'src/testbed/commands/play/page/script';
-const playScripts = fs.existsSync(PLAY) ? fs.readdirSync(PLAY).map(name => path.join(PLAY, name)) : [];
+const playScripts = fs.existsSync(PLAY)
+  ? fs.readdirSync(PLAY).map(name => path.join(PLAY, name))
+  : [];
 
 /** @param {string} file @returns {string[]} The names that a script declares at its top level. */
 const declaredIn = file => {
@@ -15,8 +17,8 @@ const declaredIn = file => {
   const namesOf = node =>
     node?.type === 'Identifier'
       ? [node.name]
-      : (node?.declarations ?? node?.elements ?? node?.properties)?.flatMap(namesOf) ??
-        (node?.id || node?.value ? namesOf(node.id ?? node.value) : []);
+      : ((node?.declarations ?? node?.elements ?? node?.properties)?.flatMap(namesOf) ??
+        (node?.id || node?.value ? namesOf(node.id ?? node.value) : []));
   return body.flatMap(namesOf);
 };
 
@@ -33,7 +35,10 @@ module.exports = [
         // Another script may be the one that uses a top-level name.
         'no-unused-vars': ['error', {vars: 'local'}],
         // A node's output must never be parsed as markup.
-        'no-restricted-properties': ['error', ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map(property => ({property}))],
+        'no-restricted-properties': [
+          'error',
+          ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map(property => ({property})),
+        ],
       },
     };
   }),

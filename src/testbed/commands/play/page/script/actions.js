@@ -1,6 +1,9 @@
 // What the user does. Each action becomes a line of the story.
 
-/** @type {Map<string, number>} How far each message had travelled when it was dropped, from 0 to 1. */
+/**
+ * How far each message had travelled when it was dropped, from 0 to 1.
+ * @type {Map<string, number>}
+ */
 const dropPoints = new Map();
 /** @type {(message: Message) => string} Identifies a message across reruns of the story. */
 const dropKey = ({from, to, sent}) => `${from},${to},${Math.floor(sent)}`;
@@ -8,35 +11,40 @@ const dropKey = ({from, to, sent}) => `${from},${to},${Math.floor(sent)}`;
 /** Each change waits for the previous one, because it builds on the resulting story. */
 let changes = Promise.resolve(true);
 /** @type {(path: string, body: () => string) => Promise<boolean>} */
-const change = (path, body) => (changes = changes.then(async () => {
-  const {error, parsed, run: recording} = await post(path, body());
-  showError(error);
-  if (error) return false;
-  story = parsed;
-  editor.value = story.text;
-  if (versions.at(-1) !== story.text) versions.push(story.text);
-  closeDetails();
-  if (recording) loadRun(recording);
-  if (recording === null) awaitRestart();
-  return true;
-}));
+const change = (path, body) =>
+  (changes = changes.then(async () => {
+    const {error, parsed, run: recording} = await post(path, body());
+    showError(error);
+    if (error) return false;
+    story = parsed;
+    editor.value = story.text;
+    if (versions.at(-1) !== story.text) versions.push(story.text);
+    closeDetails();
+    if (recording) loadRun(recording);
+    if (recording === null) awaitRestart();
+    return true;
+  }));
 
 /** @type {(text: string) => Promise<boolean>} Reruns a story, and stays at the time on screen. */
 const submit = text => change('story', () => text);
 /** @type {(text: string) => Promise<void>} Plays a story from its beginning. */
 const openStory = async text => {
-  if (!await submit(text)) return;
+  if (!(await submit(text))) return;
   editor.scrollTop = 0;
   discards = [];
   playFromStart();
 };
 
 /**
- * Adds a step at a time, and discards all later ones. Processes take it as they run, unless it `needsReplay`.
+ * Adds a step at a time, and discards all later ones. Processes take it as they run, unless it
+ * `needsReplay`.
  * @type {(at: number, step: () => string, needsReplay?: boolean) => Promise<void>}
  */
 const actAt = async (at, step, needsReplay = false) => {
-  const [wasFollowing, micros] = [!needsReplay && (isFollowing || isUpToDate()), Math.round(at * 1000)];
+  const [wasFollowing, micros] = [
+    !needsReplay && (isFollowing || isUpToDate()),
+    Math.round(at * 1000),
+  ];
   const discard = {t: stepEnd ?? t, shownEvent, depth: 0, count: 0};
   const isDone = await change('step', () => {
     [discard.depth, discard.count] = [versions.length, story.steps.length + 1];
@@ -52,7 +60,8 @@ const actAt = async (at, step, needsReplay = false) => {
 };
 
 /**
- * Adds a step after everything at the instant on screen. At that same instant, it would precede the arrivals.
+ * Adds a step after everything at the instant on screen. At that same instant, it would precede the
+ * arrivals.
  * @type {(step: () => string) => Promise<void>}
  */
 const act = step => {
@@ -60,11 +69,15 @@ const act = step => {
   return actAt(run.sentences.some(each => Math.abs(each.at - at) < 0.0005) ? at + 0.001 : at, step);
 };
 
-/** @type {() => [string, (node: number) => string]} What clicking a node does, in words and as a step. */
+/**
+ * What clicking a node does, in words and as a step.
+ * @type {() => [string, (node: number) => string]}
+ */
 const clickAction = () => {
   if (isCounter()) return ['add 1 to the counter', node => `add n${node} 1`];
   if (isTxn()) return ['write to key 1', node => `txn n${node} r 1 w 1 ${story.nextValue}`];
-  if (run.workload === 'kafka') return ['append a message to the log', node => `send n${node} ${story.nextValue}`];
+  if (run.workload === 'kafka')
+    return ['append a message to the log', node => `send n${node} ${story.nextValue}`];
   return ['give it a value', node => `broadcast n${node} ${story.nextValue}`];
 };
 /** @type {(node: number) => unknown} */
@@ -76,10 +89,20 @@ const toggleNode = node => act(() => `${isDownAt(node, t) ? 'start' : 'kill'} n$
 /** @type {(node: number) => unknown} */
 const toggleLinks = node => act(() => `${isCutOff(node, t) ? 'heal' : 'cut'} n${node}`);
 
-/** @type {(message: Message) => boolean} A message can be dropped, delayed or duplicated, but only one of those. */
+/**
+ * A message can be dropped, delayed or duplicated, but only one of those.
+ * @type {(message: Message) => boolean}
+ */
 const canDisturb = message =>
-  !isSaved && !isDropped(message) && message.lateBy === undefined && !copyOf(message) && Math.max(message.from, message.to) < SERVICE;
-/** Longer than the usual timeouts, so that a retransmission overtakes the message. The buttons name it too. */
+  !isSaved &&
+  !isDropped(message) &&
+  message.lateBy === undefined &&
+  !copyOf(message) &&
+  Math.max(message.from, message.to) < SERVICE;
+/**
+ * Longer than the usual timeouts, so that a retransmission overtakes the message. The buttons name
+ * it too.
+ */
 const LATENESS = 2000;
 /** @type {(message: Message) => unknown} */
 const delay = ({id}) => actAt(t, () => `delay ${id} by ${LATENESS}`, true);
@@ -90,20 +113,29 @@ const drop = message => {
   dropPoints.set(dropKey(message), Math.min(0.9, (t - message.sent) / run.latency));
   return actAt(t, () => `lose ${message.id}`);
 };
-/** @type {(message: Message) => unknown} A click drops a moving message, and inspects a paused one. */
-const pressMessage = message => ((isPlaying || isFollowing) && canDisturb(message) ? drop(message) : inspect(message));
+/**
+ * A click drops a moving message, and inspects a paused one.
+ * @type {(message: Message) => unknown}
+ */
+const pressMessage = message =>
+  (isPlaying || isFollowing) && canDisturb(message) ? drop(message) : inspect(message);
 
 /**
- * Heals a cut link. Otherwise cuts it, or drops the first message that it can still catch. So a click
- * that narrowly misses a message has the same effect as a hit.
+ * Heals a cut link. Otherwise cuts it, or drops the first message that it can still catch. So a
+ * click that narrowly misses a message has the same effect as a hit.
  * @type {(a: number, b: number) => unknown}
  */
 const pressLink = (a, b) => {
   if (isCutAt(a, b, t)) return act(() => `heal n${a} n${b}`);
   if (linkTool.value === 'cut') return act(() => `cut n${a} n${b} both`);
   const deadline = isFollowing ? t + 2 * LIVE_DELAY : t;
-  const message = run.messages.find(each =>
-    linkId(each.from, each.to) === linkId(a, b) && each.sent <= t && each.sent + run.latency > deadline && canDisturb(each));
+  const message = run.messages.find(
+    each =>
+      linkId(each.from, each.to) === linkId(a, b) &&
+      each.sent <= t &&
+      each.sent + run.latency > deadline &&
+      canDisturb(each),
+  );
   if (message) return drop(message);
   return isArmedAt(linkId(a, b), t) || act(() => `lose n${a} n${b} either`);
 };

@@ -10,14 +10,14 @@
  * @property {number} latency
  * @property {boolean} isWarm
  * @property {number} nextValue A value that the story has not used.
- * @property {{at: number, kind: 'lose' | 'kill' | 'cut' | 'end' | 'other', link?: number[]}[]} steps
- *   Only `lose ... either` has a `link`.
+ * @property {{at: number, kind: 'lose' | 'kill' | 'cut' | 'end' | 'other', link?: number[]}[]}
+ *   steps Only `lose ... either` has a `link`.
  * @property {[number, string][]} captions The time and text of each `say`.
  *
  * @typedef {object} Recording
  * @property {any[]} lines The events of `messages.jsonl`.
- * @property {{at: number, mark: string, message: number | null, isCopy: boolean, words: string}[]} sentences
- *   The transcript, with times in microseconds. Only hubcast and the star have one.
+ * @property {{at: number, mark: string, message: number | null, isCopy: boolean, words: string}[]}
+ *   sentences The transcript, with times in microseconds. Only hubcast and the star have one.
  *
  * @typedef {object} Commands What the user can type, quoted for a shell.
  * @property {string} caller The program that made this page, such as `./run.sh`.
@@ -34,29 +34,39 @@
  * @property {[string, string][]} [examples] The title and text of each story in the menu.
  * @property {Recording} [run] Only in a saved page, like `note` and `whys`.
  * @property {string} [note]
- * @property {[string, string] | null} [verdict] The label and its reason, if the story has expectations.
+ * @property {[string, string] | null} [verdict] The label and its reason, if the story has
+ *   expectations.
  * @property {Record<string, string>} [whys]
  */
 
 /** @type {(id: string) => HTMLElement} */
 const $ = id => /** @type {HTMLElement} */ (document.getElementById(id));
 
-/** @type {(digits: string) => any} An integer. It stays a string if a number would round it, which happens beyond 2^53. */
+/**
+ * An integer. It stays a string if a number would round it, which happens beyond 2^53.
+ * @type {(digits: string) => any}
+ */
 const toInteger = digits => (Number.isSafeInteger(Number(digits)) ? Number(digits) : digits);
 /** @type {(value: unknown) => boolean} Whether `toInteger` could have returned this. */
-const isInteger = value => Number.isInteger(value) || (typeof value === 'string' && /^-?\d{16,}$/.test(value) && toInteger(value) === value);
+const isInteger = value =>
+  Number.isInteger(value) ||
+  (typeof value === 'string' && /^-?\d{16,}$/.test(value) && toInteger(value) === value);
 
 /** @type {(text: string) => any} Like `JSON.parse`, but reads integers with `toInteger`. */
 const parseJson = text => {
   let isInString = false;
-  return JSON.parse(text.replace(/\\.|"|[-+.eE\d]{16,}/g, token => {
-    if (token === '"') isInString = !isInString;
-    return !isInString && isInteger(token) ? `"${token}"` : token;
-  }));
+  return JSON.parse(
+    text.replace(/\\.|"|[-+.eE\d]{16,}/g, token => {
+      if (token === '"') isInString = !isInString;
+      return !isInString && isInteger(token) ? `"${token}"` : token;
+    }),
+  );
 };
 /** @type {(value: unknown, indent?: number) => string} The inverse of `parseJson`. */
 const toJson = (value, indent) =>
-  JSON.stringify(value, null, indent)?.replace(/"(-?\d{16,})"(?!:)/g, (quoted, digits) => (isInteger(digits) ? digits : quoted));
+  JSON.stringify(value, null, indent)?.replace(/"(-?\d{16,})"(?!:)/g, (quoted, digits) =>
+    isInteger(digits) ? digits : quoted,
+  );
 
 /** @type {PageData} */
 const DATA = parseJson($('data').textContent ?? '');
@@ -70,12 +80,21 @@ const isHubcast = DATA.program === 'hubcast';
 /** Whether the page is a recording without a server, so that its story cannot change. */
 const isSaved = DATA.run !== undefined;
 
-/** @type {(body: any) => boolean} Whether a message has the wire format of `src/star.rs`. Go writes no values as null. */
-const isStarDelta = body => !isHubcast && body.type === 'delta'
-  && Number.isInteger(body.offset) && Number.isInteger(body.ack) && Array.isArray(body.values ?? []);
+/**
+ * Whether a message has the wire format of `src/star.rs`. Go writes no values as null.
+ * @type {(body: any) => boolean}
+ */
+const isStarDelta = body =>
+  !isHubcast &&
+  body.type === 'delta' &&
+  Number.isInteger(body.offset) &&
+  Number.isInteger(body.ack) &&
+  Array.isArray(body.values ?? []);
 /** Whether the nodes are the star, or a port of it. */
 const isStar = () => run.streams !== undefined;
-/** Whether n0 is a hub that batches, and every sender keeps its values until they are acknowledged. */
+/**
+ * Whether n0 is a hub that batches, and every sender keeps its values until they are acknowledged.
+ */
 const hasHub = () => isHubcast || isStar();
 
 let story = DATA.story;
@@ -96,21 +115,31 @@ let shownEvent = null;
 
 /**
  * The page builds all its elements this way and never parses markup, so a node's output stays text.
- * @type {<E extends Element>(element: E, attributes: Record<string, string | number>, children: (Node | string)[]) => E}
+ * @type {<E extends Element>(element: E, attributes: Record<string, string | number>, children:
+ *   (Node | string)[]) => E}
  */
 const fill = (element, attributes, children) => {
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
   element.append(...children);
   return element;
 };
-/** @type {(tag: string, attributes?: Record<string, string | number>, ...children: (Node | string)[]) => SVGElement} */
-const draw = (tag, attributes = {}, ...children) => fill(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
-/** @type {(tag: string, attributes?: Record<string, string | number>, ...children: (Node | string)[]) => HTMLElement} */
-const html = (tag, attributes = {}, ...children) => fill(document.createElement(tag), attributes, children);
+/**
+ * @type {(tag: string, attributes?: Record<string, string | number>, ...children: (Node |
+ *   string)[]) => SVGElement}
+ */
+const draw = (tag, attributes = {}, ...children) =>
+  fill(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
+/**
+ * @type {(tag: string, attributes?: Record<string, string | number>, ...children: (Node |
+ *   string)[]) => HTMLElement}
+ */
+const html = (tag, attributes = {}, ...children) =>
+  fill(document.createElement(tag), attributes, children);
 
 /**
  * Makes a shape a button, for the keyboard and screen readers too.
- * @type {(element: SVGElement, name: string, action: ((event: MouseEvent) => unknown) | null) => SVGElement}
+ * @type {(element: SVGElement, name: string, action: ((event: MouseEvent) => unknown) | null) =>
+ *   SVGElement}
  */
 const makeButton = (element, name, action) => {
   element.setAttribute('role', 'button');
@@ -131,7 +160,10 @@ const setText = (element, text) => {
 
 /** @type {(path: string, options?: RequestInit) => Promise<any>} */
 const ask = (path, options) =>
-  fetch(path, options).then(response => response.text()).then(parseJson).catch(() => ({error: 'The server has stopped.'}));
+  fetch(path, options)
+    .then(response => response.text())
+    .then(parseJson)
+    .catch(() => ({error: 'The server has stopped.'}));
 /** @type {(path: string, body: string) => Promise<any>} */
 const post = (path, body) => ask(path, {method: 'POST', body});
 

@@ -17,21 +17,27 @@
 const CLIENTS = 100;
 
 /** @type {(txn: any[][], isReply?: boolean) => string} */
-const describeTxn = (txn, isReply) => txn.map(([kind, key, value]) => {
-  if (kind === 'w') return `w ${asText(key)} ${asText(value)}`;
-  return isReply ? `r ${asText(key)}: ${asText(value ?? undefined)}` : `r ${asText(key)}`;
-}).join(', ');
+const describeTxn = (txn, isReply) =>
+  txn
+    .map(([kind, key, value]) => {
+      if (kind === 'w') return `w ${asText(key)} ${asText(value)}`;
+      return isReply ? `r ${asText(key)}: ${asText(value ?? undefined)}` : `r ${asText(key)}`;
+    })
+    .join(', ');
 
 /**
- * Returns the label and the sentence of a story's request, and nothing for any other message. A node
- * can send one in a client's name.
+ * Returns the label and the sentence of a story's request, and nothing for any other message. A
+ * node can send one in a client's name.
  * @type {(body: any, node: number) => [any, string] | undefined}
  */
 const describeRequest = ({type, message, msg, delta, txn}, node) => {
-  if (type === 'broadcast' && isInteger(message)) return [message, `a client sends n${node} the value ${message}`];
+  if (type === 'broadcast' && isInteger(message))
+    return [message, `a client sends n${node} the value ${message}`];
   if (type === 'send' && isInteger(msg)) return [msg, `a client sends n${node} the message ${msg}`];
-  if (type === 'add' && isInteger(delta)) return [delta < 0 ? String(delta) : `+${delta}`, `a client adds ${delta} at n${node}`];
-  if (type === 'txn' && isListOfLists(txn)) return [describeTxn(txn), `a client sends n${node} the transaction ${describeTxn(txn)}`];
+  if (type === 'add' && isInteger(delta))
+    return [delta < 0 ? String(delta) : `+${delta}`, `a client adds ${delta} at n${node}`];
+  if (type === 'txn' && isListOfLists(txn))
+    return [describeTxn(txn), `a client sends n${node} the transaction ${describeTxn(txn)}`];
   if (type === 'read') return ['?', `a client reads from n${node}`];
   return type === 'poll' ? ['?', `a client reads the log from n${node}`] : undefined;
 };
@@ -44,12 +50,23 @@ const describeReply = ({kind, value}, body) => {
   if (body.type === 'error') return ` with an error: ${asText(body.text ?? body.code)}`;
   if (body.type !== `${kind}_ok`) return undefined;
   if (kind === 'broadcast' || kind === 'add') return '';
-  if (kind === 'send') return Number.isInteger(body.offset) ? ` that ${value} has offset ${body.offset}` : undefined;
+  if (kind === 'send')
+    return Number.isInteger(body.offset) ? ` that ${value} has offset ${body.offset}` : undefined;
   if (kind === 'txn' && isListOfLists(body.txn)) return `: ${describeTxn(body.txn, true)}`;
   if (isCounter()) return isInteger(body.value) ? `: ${body.value}` : undefined;
-  if (kind === 'read' && Array.isArray(body.messages)) return `: ${asText(body.messages.map(asText).join(' ')) || 'no values'}`;
-  const logs = kind === 'poll' && body.msgs instanceof Object ? Object.values(body.msgs).map(log => log ?? []) : undefined;
-  if (logs?.every(isListOfLists)) return `: ${logs.flat().map(each => asText(each[1])).join(' ') || 'no messages'}`;
+  if (kind === 'read' && Array.isArray(body.messages))
+    return `: ${asText(body.messages.map(asText).join(' ')) || 'no values'}`;
+  const logs =
+    kind === 'poll' && body.msgs instanceof Object
+      ? Object.values(body.msgs).map(log => log ?? [])
+      : undefined;
+  if (logs?.every(isListOfLists))
+    return `: ${
+      logs
+        .flat()
+        .map(each => asText(each[1]))
+        .join(' ') || 'no messages'
+    }`;
   // The recording replaces a long list with its length.
   return Number.isInteger(body.count) ? `: ${plural(body.count, 'item')}` : undefined;
 };
@@ -57,7 +74,10 @@ const describeReply = ({kind, value}, body) => {
 /** @type {(request: ClientRequest) => boolean} */
 const isValueRequest = ({kind}) => kind === 'broadcast' || kind === 'send';
 
-/** @type {(at: number, id: number, client: number, node: number, body: any) => boolean} Returns whether the request is part of the story. */
+/**
+ * Returns whether the request is part of the story.
+ * @type {(at: number, id: number, client: number, node: number, body: any) => boolean}
+ */
 const addRequest = (at, id, client, node, body) => {
   const [value, words] = describeRequest(body, node) ?? [];
   const isWhyRead = value === '?' && client >= CLIENTS * run.nodes;
@@ -65,7 +85,16 @@ const addRequest = (at, id, client, node, body) => {
   if (!words) return true;
 
   run.lastInput[node] = {t: at, key: eventKey('send', id)};
-  const request = {id, t: at, node, value, kind: body.type, delta: body.type === 'add' ? Number(body.delta) : 0, txn: body.type === 'txn' ? body.txn : [], confirmed: Infinity};
+  const request = {
+    id,
+    t: at,
+    node,
+    value,
+    kind: body.type,
+    delta: body.type === 'add' ? Number(body.delta) : 0,
+    txn: body.type === 'txn' ? body.txn : [],
+    confirmed: Infinity,
+  };
   run.requests.push(request);
   inferValues(at, node, body);
   run.waiting.set(`${client} ${asText(body.msg_id)}`, request);
@@ -74,16 +103,29 @@ const addRequest = (at, id, client, node, body) => {
 };
 
 /**
- * Credits a node with the clients' values that appear in a message to it, if nobody polls the nodes.
+ * Credits a node with the clients' values that appear in a message to it, if nobody polls the
+ * nodes.
  * @type {(at: number, node: number, body: object) => void}
  */
 const inferValues = (at, node, body) => {
   if (!run.isInferred || node === SERVICE) return;
-  const content = JSON.stringify({...body, msg_id: undefined, in_reply_to: undefined, offset: undefined, ack: undefined});
+  const content = JSON.stringify({
+    ...body,
+    msg_id: undefined,
+    in_reply_to: undefined,
+    offset: undefined,
+    ack: undefined,
+  });
   const numbers = new Set(content.match(/(?<!\w)-?\d+/g)?.map(toInteger));
   const known = valuesAt(node, at).values;
-  const added = run.requests.filter(each => isValueRequest(each) && numbers.has(each.value) && !known.includes(each.value));
-  if (added.length) run.values[node].push({...run.lastInput[node], values: [...new Set([...known, ...added.map(each => each.value)])]});
+  const added = run.requests.filter(
+    each => isValueRequest(each) && numbers.has(each.value) && !known.includes(each.value),
+  );
+  if (added.length)
+    run.values[node].push({
+      ...run.lastInput[node],
+      values: [...new Set([...known, ...added.map(each => each.value)])],
+    });
 };
 
 /** @type {(at: number, node: number, request: ClientRequest, body: any) => void} */
@@ -92,8 +134,11 @@ const confirmRequest = (at, node, request, body) => {
   if (request.kind === 'send' && Number.isInteger(body.offset)) request.offset = body.offset;
   if (request.kind !== 'txn' || !isListOfLists(body.txn)) return;
   request.txn = body.txn;
-  const known = new Map(valuesAt(node, at).values.map(each => /** @type {[string, string]} */ (each.split('='))));
-  for (const [, name, value] of request.txn) if (value !== null) known.set(asText(name), asText(value));
+  const known = new Map(
+    valuesAt(node, at).values.map(each => /** @type {[string, string]} */ (each.split('='))),
+  );
+  for (const [, name, value] of request.txn)
+    if (value !== null) known.set(asText(name), asText(value));
   run.values[node].push({t: at, values: [...known].map(each => each.join('='))});
 };
 
@@ -103,7 +148,8 @@ const confirmRequest = (at, node, request, body) => {
  * @type {(at: number, client: number, node: number, body: any) => boolean}
  */
 const addReply = (at, client, node, body) => {
-  if (isCounter() && isInteger(body.value)) run.values[node].push({t: at, values: [Number(body.value)]});
+  if (isCounter() && isInteger(body.value))
+    run.values[node].push({t: at, values: [Number(body.value)]});
   const key = `${client} ${asText(body.in_reply_to)}`;
   const request = run.waiting.get(key);
   if (!request) return false;

@@ -15,7 +15,10 @@ const setPresenting = isOn => {
 };
 /** @type {(step: number) => void} */
 const changeSpeed = step => {
-  speedMenu.selectedIndex = Math.max(0, Math.min(speedMenu.length - 1, speedMenu.selectedIndex + step));
+  speedMenu.selectedIndex = Math.max(
+    0,
+    Math.min(speedMenu.length - 1, speedMenu.selectedIndex + step),
+  );
 };
 /** @type {(isCut: boolean) => void} Goes to the start or the end of the next partition. */
 const goToPartition = isCut => {
@@ -24,21 +27,37 @@ const goToPartition = isCut => {
 };
 
 /** @type {(event: Event) => Message | undefined} */
-const messageAt = ({target}) => run.byId.get(Number(/** @type {Element} */ (target).closest('.message')?.getAttribute('data-id') ?? NaN));
+const messageAt = ({target}) =>
+  run.byId.get(
+    Number(/** @type {Element} */ (target).closest('.message')?.getAttribute('data-id') ?? NaN),
+  );
 
 /** @type {Record<string, () => unknown>} Presentation remotes send the page keys. */
 const KEYS = {
-  ' ': togglePlaying, ArrowRight: stepForward, ArrowLeft: stepBack, PageDown: stepForward, PageUp: stepBack,
-  t: () => setPresenting(), Escape: () => setPresenting(false), '[': () => changeSpeed(-1), ']': () => changeSpeed(1),
-  p: () => goToPartition(true), h: () => goToPartition(false),
+  ' ': togglePlaying,
+  ArrowRight: stepForward,
+  ArrowLeft: stepBack,
+  PageDown: stepForward,
+  PageUp: stepBack,
+  t: () => setPresenting(),
+  Escape: () => setPresenting(false),
+  '[': () => changeSpeed(-1),
+  ']': () => changeSpeed(1),
+  p: () => goToPartition(true),
+  h: () => goToPartition(false),
 };
 
 /** @type {(event: KeyboardEvent) => (() => unknown) | undefined} */
 const findKeyAction = event => {
   const [{key}, target] = [event, /** @type {Element} */ (event.target)];
-  const isUndo = (event.ctrlKey || event.metaKey) && !event.shiftKey && !event.altKey && key.toLowerCase() === 'z';
+  const isUndo =
+    (event.ctrlKey || event.metaKey) &&
+    !event.shiftKey &&
+    !event.altKey &&
+    key.toLowerCase() === 'z';
   if (isUndo && !isSaved && target !== editor) return undo;
-  if (target.matches('textarea, select, input') || event.ctrlKey || event.metaKey || event.altKey) return undefined;
+  if (target.matches('textarea, select, input') || event.ctrlKey || event.metaKey || event.altKey)
+    return undefined;
   if (key === 'Enter' || key === ' ') {
     const [message, button] = [messageAt(event), target.closest('[role=button]')];
     if (target.matches('button, summary, a')) return undefined;
@@ -46,19 +65,26 @@ const findKeyAction = event => {
     if (button) return () => button.dispatchEvent(new MouseEvent('click'));
   }
   if (!isSaved && /^\d$/.test(key) && Number(key) < run.nodes) return () => giveValue(Number(key));
-  if (event.shiftKey && (key === 'ArrowRight' || key === 'ArrowLeft')) return () => stepToCaption(key === 'ArrowRight');
+  if (event.shiftKey && (key === 'ArrowRight' || key === 'ArrowLeft'))
+    return () => stepToCaption(key === 'ArrowRight');
   return KEYS[key.length > 1 ? key : key.toLowerCase()];
 };
 
-/** After a click, a control gives up the focus, or it would take the keys: Space would press it again. */
+/**
+ * After a click, a control gives up the focus, or it would take the keys: Space would press it
+ * again.
+ */
 const setUpFocus = () => {
   let isPointing = true;
-  for (const type of ['pointerdown', 'keydown']) document.addEventListener(type, () => (isPointing = type === 'pointerdown'));
+  for (const type of ['pointerdown', 'keydown'])
+    document.addEventListener(type, () => (isPointing = type === 'pointerdown'));
   document.onchange = ({target}) => {
     if (isPointing) /** @type {HTMLElement} */ (target).blur();
   };
   document.onclick = ({detail}) => {
-    const button = /** @type {HTMLElement | null} */ (document.querySelector(':is(button, [role=button]):focus'));
+    const button = /** @type {HTMLElement | null} */ (
+      document.querySelector(':is(button, [role=button]):focus')
+    );
     if (detail) button?.blur();
   };
 };
@@ -102,7 +128,8 @@ const setUpEditing = () => {
   $('undo').onclick = undo;
   $('new').onclick = () => openStory(DATA.initial ?? '');
   $('again').onclick = () => openStory(editor.value);
-  $('fast').onclick = () => openStory(editor.value.replace(/^(\s*latency\s+)\d+/im, (_, setting) => `${setting}100`));
+  $('fast').onclick = () =>
+    openStory(editor.value.replace(/^(\s*latency\s+)\d+/im, (_, setting) => `${setting}100`));
   $('savepage').onclick = async () => {
     const {page, error} = await post('page', editor.value);
     showError(error);

@@ -1,36 +1,69 @@
 // A simulated star's tick deadline, from the timeouts that it passed to `poll`.
 
-/** @typedef {{t: number, until?: number}} Sleep `until` is `Infinity` without a deadline, and absent after a kill. */
+/**
+ * `until` is `Infinity` without a deadline, and absent after a kill.
+ * @typedef {{t: number, until?: number}} Sleep
+ */
 
-/** @type {(lines: any[]) => Sleep[][]} Each node's sleeps. Only a simulated star's recording has any. */
-const findSleeps = lines => allNodes().map(node => lines.flatMap(event => {
-  if (event.event === 'kill' && event.nodes.includes(node)) return [{t: timeOf(event)}];
-  return event.event === 'sleep' && event.node === node ? [{t: timeOf(event), until: timeOf({t: event.until ?? Infinity})}] : [];
-}));
+/**
+ * Each node's sleeps. Only a simulated star's recording has any.
+ * @type {(lines: any[]) => Sleep[][]}
+ */
+const findSleeps = lines =>
+  allNodes().map(node =>
+    lines.flatMap(event => {
+      if (event.event === 'kill' && event.nodes.includes(node)) return [{t: timeOf(event)}];
+      return event.event === 'sleep' && event.node === node
+        ? [{t: timeOf(event), until: timeOf({t: event.until ?? Infinity})}]
+        : [];
+    }),
+  );
 
-/** @type {(sentence: Sentence) => number | undefined} The node that reads or writes a line in this step. */
+/**
+ * The node that reads or writes a line in this step.
+ * @type {(sentence: Sentence) => number | undefined}
+ */
 const actorOf = ({request, message, key}) => {
   if (!message) return request?.node;
-  return key === eventKey('send', message.id) ? message.from : key === eventKey('recv', message.id) ? message.to : undefined;
+  return key === eventKey('send', message.id)
+    ? message.from
+    : key === eventKey('recv', message.id)
+      ? message.to
+      : undefined;
 };
 
-/** @type {(node: number) => {words: string, share?: number} | undefined} `share` is how much of the timeout is left, from 1 to 0. */
+/**
+ * `share` is how much of the timeout is left, from 1 to 0.
+ * @type {(node: number) => {words: string, share?: number} | undefined}
+ */
 const findDeadline = node => {
   // A turn can take several steps, and the node calls `poll` only after the last.
   const step = currentEvent();
   const isOwn = (/** @type {Sentence} */ each) => each.at === t && actorOf(each) === node;
   const isTurnOver = run.sentences.findLastIndex(isOwn) <= step;
-  const sleep = run.sleeps[node]?.findLast(each => each.t < t || (each.t === t && (isTurnOver || each === run.sleeps[node][0])));
+  const sleep = run.sleeps[node]?.findLast(
+    each => each.t < t || (each.t === t && (isTurnOver || each === run.sleeps[node][0])),
+  );
   if (sleep?.until === undefined || isDownAt(node, t)) return undefined;
 
   if (sleep.until <= t) return {words: 'woken by its tick', share: 0};
   if (!isTurnOver && run.sentences.findIndex(isOwn) <= step) return {words: 'woken by input'};
   if (sleep.until === Infinity) return {words: 'sleeps until input'};
-  return {words: `tick in ${Math.round(sleep.until - t)} ms`, share: (sleep.until - t) / (sleep.until - sleep.t)};
+  return {
+    words: `tick in ${Math.round(sleep.until - t)} ms`,
+    share: (sleep.until - t) / (sleep.until - sleep.t),
+  };
 };
 
 /** A ring around a node, which is open at the top for its role. */
-const newRing = () => draw('g', {class: 'ring'}, ...['track', 'left'].map(part => draw('path', {class: part, d: 'M27 -44.4A52 52 0 1 1 -27 -44.4', pathLength: 100})));
+const newRing = () =>
+  draw(
+    'g',
+    {class: 'ring'},
+    ...['track', 'left'].map(part =>
+      draw('path', {class: part, d: 'M27 -44.4A52 52 0 1 1 -27 -44.4', pathLength: 100}),
+    ),
+  );
 
 /** @type {(group: Element, share?: number) => void} */
 const drawRing = (group, share) => {

@@ -7,14 +7,22 @@ const POLL_PATIENCE = 3000;
 /** The index in `run.sentences` of the last event that has happened. */
 const currentEvent = () => shownEvent ?? run.sentences.findLastIndex(each => each.at <= t);
 
-/** @type {(at: number, key: string) => boolean} Of the events at the time on screen, those of later steps are yet to happen. */
-const hasHappened = (at, key) => at < t || (at === t && !run.sentences.slice(currentEvent() + 1).some(each => each.at === t && each.key === key));
+/**
+ * Of the events at the time on screen, those of later steps are yet to happen.
+ * @type {(at: number, key: string) => boolean}
+ */
+const hasHappened = (at, key) =>
+  at < t ||
+  (at === t &&
+    !run.sentences.slice(currentEvent() + 1).some(each => each.at === t && each.key === key));
 
 /** @type {(sentence?: Sentence) => boolean} */
-const isSay = sentence => Boolean(sentence?.isCaption) && story.captions.some(([, text]) => text === sentence?.words);
+const isSay = sentence =>
+  Boolean(sentence?.isCaption) && story.captions.some(([, text]) => text === sentence?.words);
 
 /** @type {() => Sentence | undefined} The story's last `say` so far. */
-const currentCaption = () => run.sentences.slice(0, currentEvent() + 1).findLast(each => each.isCaption);
+const currentCaption = () =>
+  run.sentences.slice(0, currentEvent() + 1).findLast(each => each.isCaption);
 
 /** @type {unknown[]} What the list was last drawn from. */
 let listed = [];
@@ -27,26 +35,34 @@ const drawEvents = () => {
   listed = state;
   const shown = [...sentences.slice(-MAX_EVENTS), ...logs.slice(-MAX_EVENTS)];
   sortByTime(shown);
-  $('log').replaceChildren(...shown.map(sentence => {
-    const [item, time, words] = ['li', 'time', 'span'].map(tag => document.createElement(tag));
-    [time.textContent, words.textContent] = [(sentence.at / 1000).toFixed(3), sentence.words];
-    item.append(time, words);
-    item.className = logs.includes(sentence) ? 'stderr' : sentence === sentences.at(-1) ? 'now' : '';
-    item.onclick = () => {
-      showEvent(run.sentences.indexOf(sentence));
-      if (sentence.message) inspect(sentence.message);
-    };
-    return item;
-  }));
+  $('log').replaceChildren(
+    ...shown.map(sentence => {
+      const [item, time, words] = ['li', 'time', 'span'].map(tag => document.createElement(tag));
+      [time.textContent, words.textContent] = [(sentence.at / 1000).toFixed(3), sentence.words];
+      item.append(time, words);
+      item.className = logs.includes(sentence)
+        ? 'stderr'
+        : sentence === sentences.at(-1)
+          ? 'now'
+          : '';
+      item.onclick = () => {
+        showEvent(run.sentences.indexOf(sentence));
+        if (sentence.message) inspect(sentence.message);
+      };
+      return item;
+    }),
+  );
   $('log').scrollTop = $('log').scrollHeight;
 };
 
 /** @type {() => {words: string, message?: Message}} */
 const findHeadline = () => {
   if (hasEnded) return {words: 'The run has ended. Fix your program, then click Rerun.'};
-  if (!story.steps.length) return {words: isSaved ? 'This story has no steps.' : `Click a node to ${clickAction()[0]}.`};
+  if (!story.steps.length)
+    return {words: isSaved ? 'This story has no steps.' : `Click a node to ${clickAction()[0]}.`};
   if (isFollowing && isRestarting) return {words: 'Restarting your nodes\u2026'};
-  if (isFollowing && (isQuiet() || !run.sentences.length)) return {words: isStarting() ? 'Starting your nodes\u2026' : describeSilence()};
+  if (isFollowing && (isQuiet() || !run.sentences.length))
+    return {words: isStarting() ? 'Starting your nodes\u2026' : describeSilence()};
 
   const isAtEnd = t >= run.end && !isFollowing && shownEvent === null;
   if (isAtEnd && DATA.isLive && !isPlaying) return {words: 'Paused. Your nodes are still running.'};
@@ -78,14 +94,27 @@ const drawHeadline = () => {
 
 const isPollOverdue = () => DATA.isLive && !isTxn() && liveNow() > POLL_PATIENCE;
 /** Whether a node has yet to answer its first poll, and still has time to. */
-const isStarting = () => !isTxn() && !isPollOverdue() && allNodes().some(node => !run.responsive.has(node) && !isDownAt(node, t));
+const isStarting = () =>
+  !isTxn() &&
+  !isPollOverdue() &&
+  allNodes().some(node => !run.responsive.has(node) && !isDownAt(node, t));
 
 const drawNotes = () => {
-  const silent = allNodes().filter(node => isPollOverdue() && !run.responsive.has(node) && !isDownAt(node, t));
-  setText($('silent'), silent.length ? `${listOf(silent.map(nameOf))} ${silent.length > 1 ? 'have' : 'has'} not answered any read, so the page cannot show what is stored there.` : '');
+  const silent = allNodes().filter(
+    node => isPollOverdue() && !run.responsive.has(node) && !isDownAt(node, t),
+  );
+  setText(
+    $('silent'),
+    silent.length
+      ? `${listOf(silent.map(nameOf))} ${silent.length > 1 ? 'have' : 'has'} not answered any read, so the page cannot show what is stored there.`
+      : '',
+  );
   const {premature} = run;
   $('slow').hidden = !premature || premature.sent > t || run.latency <= 100;
   if (premature?.original)
-    setText($('slowtext'), `${nameOf(premature.from)} retransmitted after ${Math.round(premature.sent - premature.original.sent)} ms.`
-      + ` That need not be a bug: this story slows the network down so that you can watch, and a round trip takes ${2 * run.latency} ms.`);
+    setText(
+      $('slowtext'),
+      `${nameOf(premature.from)} retransmitted after ${Math.round(premature.sent - premature.original.sent)} ms.` +
+        ` That need not be a bug: this story slows the network down so that you can watch, and a round trip takes ${2 * run.latency} ms.`,
+    );
 };

@@ -1,7 +1,8 @@
 // Draws the state of the nodes and links.
 
 /** @type {(node: number) => Snapshot} */
-const valuesAtStep = node => run.values[node].findLast(each => hasHappened(each.t, each.key ?? '')) ?? run.values[node][0];
+const valuesAtStep = node =>
+  run.values[node].findLast(each => hasHappened(each.t, each.key ?? '')) ?? run.values[node][0];
 
 /** @type {(node: number) => string[]} The three lines of text inside a node. */
 const contentsOf = node => {
@@ -15,13 +16,15 @@ const contentsOf = node => {
   // The third row is narrower, because the node is round.
   const last = items.slice(1 - 3 * perRow);
   if (last.length < items.length) last[0] = '\u2026';
-  return [0, 1, 2].map(row => last.slice(row * perRow, (row + 1) * perRow).join(' ')).map(row => clip(row, 14));
+  return [0, 1, 2]
+    .map(row => last.slice(row * perRow, (row + 1) * perRow).join(' '))
+    .map(row => clip(row, 14));
 };
 
 /** @type {(a: number, b: number) => boolean} Whether the nodes are expected to use a link. */
 const isMainLink = (a, b) => {
   if (b === SERVICE) return true;
-  return hasHub() ? a === 0 : run.topology?.has(linkId(a, b)) ?? !run.service;
+  return hasHub() ? a === 0 : (run.topology?.has(linkId(a, b)) ?? !run.service);
 };
 
 const drawLinks = () => {
@@ -31,7 +34,8 @@ const drawLinks = () => {
     link.classList.toggle('cut', isCutAt(a, b, t));
     link.classList.toggle('armed', isArmedAt(link.id, t));
     link.classList.toggle('used', isUsed);
-    // hubcast's leaves fall back on their other links. Any other program's appear once it uses them.
+    // hubcast's leaves fall back on their other links. Any other program's appear once it uses
+    // them.
     link.classList.toggle(isHubcast ? 'spare' : 'absent', !isMainLink(a, b) && !isUsed);
   }
 };
@@ -39,7 +43,11 @@ const drawLinks = () => {
 const drawNodes = () => {
   $('legend').classList.toggle('has-rings', run.sleeps[0]?.[0]?.until !== undefined);
   for (const [node, {role, status}] of findNodeStates().entries()) {
-    const [group, {t: since, values}, contents] = [$(`node-${node}`), valuesAtStep(node), contentsOf(node)];
+    const [group, {t: since, values}, contents] = [
+      $(`node-${node}`),
+      valuesAtStep(node),
+      contentsOf(node),
+    ];
     group.classList.toggle('down', isDownAt(node, t));
     group.classList.toggle('counter', isCounter());
     group.classList.toggle('new', values.length > 0 && since >= 0 && t - since < run.latency * 0.5);
@@ -55,7 +63,9 @@ const drawNodes = () => {
     if (deadline) status.push(deadline.words);
     // Elsewhere, the node's "heal" button shows this.
     if (isSaved && hasCutLink(node, t) && isCutOff(node, t)) status.push('cut off');
-    $(`status-${node}`).querySelectorAll('text').forEach((text, row) => setText(text, status[row] ?? ''));
+    $(`status-${node}`)
+      .querySelectorAll('text')
+      .forEach((text, row) => setText(text, status[row] ?? ''));
     if (isSaved) continue;
     setText($(`kill-${node}`).children[1], isDownAt(node, t) ? 'start' : 'kill');
     setText($(`cut-${node}`).children[1], isCutOff(node, t) ? 'heal' : 'cut');

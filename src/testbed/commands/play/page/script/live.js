@@ -1,6 +1,8 @@
 // Follows nodes that run as processes, by polling the server for new events.
 
-/** The server's clock minus the page's. The fastest response gives the highest, and best, estimate. */
+/**
+ * The server's clock minus the page's. The fastest response gives the highest, and best, estimate.
+ */
 let clockOffset = -Infinity;
 /** How far the page has read: the run's number, a byte of its recording, and a time in its logs. */
 let cursor = {run: 0, bytes: 0, logTime: 0};
@@ -15,10 +17,22 @@ const QUIET_TIME = 1500;
 /** The current time of the story. */
 const liveNow = () => performance.now() + clockOffset - run.zero - LIVE_DELAY;
 /** @type {(time: number) => number} The time of the story's last step by then. */
-const lastStepBy = time => story.steps.findLast(({at, kind}) => at <= time && kind !== 'end')?.at ?? 0;
-/** The moment that a live page shows. It stops shortly after the last event, to keep that in view. */
-const liveMoment = () => Math.max(0, Math.min(liveNow(), Math.max(run.end, lastStepBy(liveNow()), lastArrivalDue() - run.latency) + 3.5 * run.latency));
-/** When the last message in flight should arrive. On a busy machine, the page hears of that late. */
+const lastStepBy = time =>
+  story.steps.findLast(({at, kind}) => at <= time && kind !== 'end')?.at ?? 0;
+/**
+ * The moment that a live page shows. It stops shortly after the last event, to keep that in view.
+ */
+const liveMoment = () =>
+  Math.max(
+    0,
+    Math.min(
+      liveNow(),
+      Math.max(run.end, lastStepBy(liveNow()), lastArrivalDue() - run.latency) + 3.5 * run.latency,
+    ),
+  );
+/**
+ * When the last message in flight should arrive. On a busy machine, the page hears of that late.
+ */
 const lastArrivalDue = () => Math.max(...run.messages.filter(({fate}) => fate === '').map(dueOf));
 /** Whether the story has no more steps, and the nodes have fallen silent. */
 const isQuiet = () => {
@@ -26,8 +40,16 @@ const isQuiet = () => {
   const silence = now - Math.max(run.end, lastArrivalDue());
   return now > lastStepBy(Infinity) && silence > Math.max(QUIET_TIME, run.latency);
 };
-/** Whether nothing has happened since the time on screen, so that acting then is the same as acting now. */
-const isUpToDate = () => DATA.isLive && !hasEnded && !isRestarting && t >= Math.max(run.end, lastStepBy(Infinity)) && liveNow() > t;
+/**
+ * Whether nothing has happened since the time on screen, so that acting then is the same as acting
+ * now.
+ */
+const isUpToDate = () =>
+  DATA.isLive &&
+  !hasEnded &&
+  !isRestarting &&
+  t >= Math.max(run.end, lastStepBy(Infinity)) &&
+  liveNow() > t;
 
 /** Shows the nodes as they are now. */
 const follow = () => {
@@ -45,7 +67,10 @@ const awaitRestart = () => {
  * Whether a line of stderr only repeats a message, as Maelstrom's libraries do for each one.
  * @type {(text: string) => boolean}
  */
-const isEcho = text => /^[\d\s/:.,TZ[\]-]*(n\d+:? )?((received|recv|got|sent|send|sending)( message)?:? *)?\{.*["']type["'] *:/i.test(text);
+const isEcho = text =>
+  /^[\d\s/:.,TZ[\]-]*(n\d+:? )?((received|recv|got|sent|send|sending)( message)?:? *)?\{.*["']type["'] *:/i.test(
+    text,
+  );
 
 /** @type {(answer: any) => void} */
 const addNews = ({now, lines, next, logs, failure}) => {
@@ -55,7 +80,8 @@ const addNews = ({now, lines, next, logs, failure}) => {
   cursor.bytes = next;
   for (const [at, node, text] of logs) {
     cursor.logTime = Math.max(cursor.logTime, at);
-    if (!isEcho(text)) run.logs.push({at: Math.max(0, at / 1000 - run.zero), words: `n${node}: ${text}`});
+    if (!isEcho(text))
+      run.logs.push({at: Math.max(0, at / 1000 - run.zero), words: `n${node}: ${text}`});
   }
   if (logs.length) sortByTime(run.logs);
   if (!failure || hasEnded) return;
@@ -73,7 +99,12 @@ const poll = async () => {
   else {
     // The new run belongs to the story of the last change.
     await changes;
-    [cursor, clockOffset, hasEnded, isRestarting] = [{run: answer.run, bytes: 0, logTime: 0}, -Infinity, false, false];
+    [cursor, clockOffset, hasEnded, isRestarting] = [
+      {run: answer.run, bytes: 0, logTime: 0},
+      -Infinity,
+      false,
+      false,
+    ];
     resetRun();
     showError();
   }

@@ -1,6 +1,8 @@
 // Says how things stand once nothing more happens: what is still missing, and what to try next.
 
-/** How long before the end of a recording a blocked message shows that the nodes are still trying. */
+/**
+ * How long before the end of a recording a blocked message shows that the nodes are still trying.
+ */
 const RETRY_WINDOW = 4000;
 
 /** What to try next, by the kind of step that it adds. */
@@ -11,15 +13,22 @@ const HINTS = [
 ];
 
 /** @type {(items: unknown[]) => string} A list that fits into the headline. */
-const shortListOf = items => listOf(items.length > 5 ? [...items.slice(0, 3), `${items.length - 3} more`] : items);
+const shortListOf = items =>
+  listOf(items.length > 5 ? [...items.slice(0, 3), `${items.length - 3} more`] : items);
 /** @type {(nodes: number[]) => string} */
 const namesOf = nodes => shortListOf(nodes.map(nameOf));
-/** @type {(nodes: number[], one: string, many: string) => string[]} A clause about these nodes, if there are any. */
-const sayOf = (nodes, one, many) => (nodes.length ? [`${namesOf(nodes)} ${nodes.length > 1 ? many : one}`] : []);
+/**
+ * A clause about these nodes, if there are any.
+ * @type {(nodes: number[], one: string, many: string) => string[]}
+ */
+const sayOf = (nodes, one, many) =>
+  nodes.length ? [`${namesOf(nodes)} ${nodes.length > 1 ? many : one}`] : [];
 
 /** @type {(nodes: number[]) => string[]} */
 const describeMissingValues = nodes => {
-  const given = run.requests.filter(each => isValueRequest(each) && each.t <= t).map(each => each.value);
+  const given = run.requests
+    .filter(each => isValueRequest(each) && each.t <= t)
+    .map(each => each.value);
   // A warm cluster has values that none of the story's requests gave it.
   const values = new Set([...given, ...allNodes().flatMap(node => valuesAt(node, 0).values)]);
   const held = new Map(nodes.map(node => [node, new Set(valuesAt(node, t).values)]));
@@ -32,7 +41,11 @@ const describeMissingValues = nodes => {
   const alike = gaps.filter(each => each.lacking.join() === lacking.join()).map(each => each.value);
   const others = gaps.length - alike.length;
   const clause = `${shortListOf(alike)} ${alike.length > 1 ? 'are' : 'is'} missing from ${namesOf(lacking)}`;
-  return [others ? `${clause}, and ${plural(others, 'other value')} ${others > 1 ? 'are' : 'is'} missing too` : clause];
+  return [
+    others
+      ? `${clause}, and ${plural(others, 'other value')} ${others > 1 ? 'are' : 'is'} missing too`
+      : clause,
+  ];
 };
 
 /** @type {(nodes: number[]) => string[]} */
@@ -54,8 +67,14 @@ const findShortfalls = () => {
   const known = running.filter(node => run.hasTranscript || run.responsive.has(node));
   // Nobody polls a transactional node, so only its replies show what it has.
   const unknown = isTxn() ? [] : running.filter(node => !known.includes(node));
-  const missing = isTxn() ? [] : isCounter() ? describeWrongSums(known) : describeMissingValues(known);
-  const pending = allNodes().filter(node => run.requests.some(each => each.node === node && each.t <= t && each.confirmed > t));
+  const missing = isTxn()
+    ? []
+    : isCounter()
+      ? describeWrongSums(known)
+      : describeMissingValues(known);
+  const pending = allNodes().filter(node =>
+    run.requests.some(each => each.node === node && each.t <= t && each.confirmed > t),
+  );
   return [
     ...missing,
     ...sayOf(down, 'is down', 'are down'),
@@ -70,7 +89,10 @@ const afterShortfalls = words => [...findShortfalls(), words].join('. ');
 /** The headline for nodes that have stopped sending. */
 const describeSilence = () => {
   const armed = [...$('links').children].find(link => isArmedAt(link.id, t));
-  if (armed) return afterShortfalls(`The next message between ${namesOf(endsOf(armed))} will be dropped. Click a node to ${clickAction()[0]}.`);
+  if (armed)
+    return afterShortfalls(
+      `The next message between ${namesOf(endsOf(armed))} will be dropped. Click a node to ${clickAction()[0]}.`,
+    );
 
   const shortfalls = findShortfalls();
   if (shortfalls.length) return `The nodes are silent, but ${shortfalls.join('. ')}.`;
@@ -78,14 +100,21 @@ const describeSilence = () => {
   return `All is quiet. ${HINTS.find(([kind]) => !story.steps.some(step => step.kind === kind))?.[1] ?? 'What next?'}`;
 };
 
-/** The headline at the end of a recording of built-in nodes. It stops after a while even if they keep trying. */
+/**
+ * The headline at the end of a recording of built-in nodes. It stops after a while even if they
+ * keep trying.
+ */
 const describeEnd = () => {
-  const undelivered = run.messages.filter(each => each.sent > run.end - RETRY_WINDOW && each.fate !== 'arrived');
+  const undelivered = run.messages.filter(
+    each => each.sent > run.end - RETRY_WINDOW && each.fate !== 'arrived',
+  );
   if (undelivered.some(({from, to, fate}) => fate === 'partition' && isCutAt(from, to, t)))
     return afterShortfalls('The recording stops here. Heal the partition to continue.');
   const dead = undelivered.find(({to}) => isDownAt(to, t));
-  if (dead) return afterShortfalls(`The recording stops here. Restart ${nameOf(dead.to)} to continue.`);
+  if (dead)
+    return afterShortfalls(`The recording stops here. Restart ${nameOf(dead.to)} to continue.`);
 
-  const isCutShort = story.steps.some(({kind}) => kind === 'end') || undelivered.some(({fate}) => fate === '');
+  const isCutShort =
+    story.steps.some(({kind}) => kind === 'end') || undelivered.some(({fate}) => fate === '');
   return isCutShort ? afterShortfalls('The recording stops here.') : describeSilence();
 };

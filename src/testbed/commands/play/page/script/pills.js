@@ -1,20 +1,28 @@
 // Draws the messages in flight, each as a pill on its link.
 
 /**
- * @typedef {{text: string, note: string, heading?: number}} PillLabel The text in a pill and under it, and the angle of its arrow in degrees.
+ * @typedef {{text: string, note: string, heading?: number}} PillLabel The text in a pill and under
+ *   it, and the angle of its arrow in degrees.
  * @typedef {{x: number, y: number, halfWidth: number, halfHeight: number}} Box
  * @typedef {PillLabel & Box & {key: string, kind: string, opacity: number, message?: Message}} Pill
  */
 
-/** @type {Map<string, SVGElement>} A message keeps its element while it moves, so that it can be hovered and focused. */
+/**
+ * A message keeps its element while it moves, so that it can be hovered and focused.
+ * @type {Map<string, SVGElement>}
+ */
 const pills = new Map();
 const pillScale = () => Math.max(0.6, nodeScale());
 const ARROW_WIDTH = 14;
 /** @type {(text: string, heading?: number) => number} */
-const pillWidth = (text, heading) => 14 + 8.2 * text.length + (heading === undefined ? 0 : ARROW_WIDTH);
+const pillWidth = (text, heading) =>
+  14 + 8.2 * text.length + (heading === undefined ? 0 : ARROW_WIDTH);
 const NOTE_HEIGHT = 18;
 
-/** @type {(label: PillLabel) => {halfWidth: number, halfHeight: number}} The room for a pill and its note, with a margin. */
+/**
+ * The room for a pill and its note, with a margin.
+ * @type {(label: PillLabel) => {halfWidth: number, halfHeight: number}}
+ */
 const measurePill = ({text, note, heading}) => ({
   halfWidth: (pillScale() * (4 + Math.max(pillWidth(text, heading), 7 * note.length))) / 2,
   halfHeight: (pillScale() * (26 + (note ? NOTE_HEIGHT : 0))) / 2,
@@ -27,16 +35,30 @@ const drawPill = ({key, kind, text, note, heading, x, y, opacity, message}) => {
   if (!pill || pill.dataset.look !== look) {
     const width = pillWidth(text, heading);
     pill?.remove();
-    pill = draw('g', {class: kind, id: `message-${key}`, 'data-id': key, 'data-look': look},
+    pill = draw(
+      'g',
+      {class: kind, id: `message-${key}`, 'data-id': key, 'data-look': look},
       draw('rect', {class: 'hit', x: -width / 2 - 9, y: -21, width: width + 18, height: 42}),
-      draw('rect', {class: 'pill', x: -width / 2, y: -11, width, height: 22, rx: 11}), draw('text', {x: message ? ARROW_WIDTH / 2 : 0, y: 5}, text));
-    if (message) pill.append(draw('path', {class: 'arrow', d: 'M8 0L0 -5.5V-1.5H-7V1.5H0V5.5Z', transform: `translate(${11 - width / 2} 0) rotate(${heading})`}));
+      draw('rect', {class: 'pill', x: -width / 2, y: -11, width, height: 22, rx: 11}),
+      draw('text', {x: message ? ARROW_WIDTH / 2 : 0, y: 5}, text),
+    );
+    if (message)
+      pill.append(
+        draw('path', {
+          class: 'arrow',
+          d: 'M8 0L0 -5.5V-1.5H-7V1.5H0V5.5Z',
+          transform: `translate(${11 - width / 2} 0) rotate(${heading})`,
+        }),
+      );
     if (note) pill.append(draw('text', {class: 'numbers', y: 26}, note));
     if (message) makeButton(pill, describeSending(message) + describeMishap(message), null);
     pills.set(key, pill);
     $('messages').append(pill);
   }
-  pill.setAttribute('transform', `translate(${x} ${y}) scale(${pillScale()}) translate(0 ${note ? -NOTE_HEIGHT / 2 : 0})`);
+  pill.setAttribute(
+    'transform',
+    `translate(${x} ${y}) scale(${pillScale()}) translate(0 ${note ? -NOTE_HEIGHT / 2 : 0})`,
+  );
   pill.setAttribute('opacity', String(opacity));
 };
 
@@ -53,11 +75,17 @@ const labelPill = (message, isLost) => {
   const heading = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
   const content = label === 'ack' ? clip(numbers || label, 24) : label;
   const hasNote = label !== 'ack' && run.nodes <= MAX_NODES_WITH_NOTES;
-  return {text: [isLost && '\u2715', tagOf(message), content].filter(Boolean).join(' '), note: hasNote ? clip(numbers, 24) : '', heading};
+  return {
+    text: [isLost && '\u2715', tagOf(message), content].filter(Boolean).join(' '),
+    note: hasNote ? clip(numbers, 24) : '',
+    heading,
+  };
 };
 
 /** @type {(a: Box, b: Box) => boolean} */
-const overlaps = (a, b) => Math.abs(a.x - b.x) < a.halfWidth + b.halfWidth && Math.abs(a.y - b.y) < a.halfHeight + b.halfHeight;
+const overlaps = (a, b) =>
+  Math.abs(a.x - b.x) < a.halfWidth + b.halfWidth &&
+  Math.abs(a.y - b.y) < a.halfHeight + b.halfHeight;
 /** @type {(box: Box, node: number) => boolean} */
 const coversNode = ({x, y, halfWidth, halfHeight}, node) => {
   const [nodeX, nodeY] = place(node);
@@ -66,7 +94,8 @@ const coversNode = ({x, y, halfWidth, halfHeight}, node) => {
 };
 
 /** @type {(box: Box) => boolean} */
-const isInPicture = ({x, y, halfWidth}) => Math.abs(x) + halfWidth < ringSize()[0] + 92 && Math.abs(y) < ringSize()[1] + 40;
+const isInPicture = ({x, y, halfWidth}) =>
+  Math.abs(x) + halfWidth < ringSize()[0] + 92 && Math.abs(y) < ringSize()[1] + 40;
 
 /** The places along a link that a pill tries, from 0 to 1. */
 const SHARES = Array.from({length: 51}, (_, step) => step / 50);
@@ -84,8 +113,13 @@ const findRoom = ({from, to, lateBy}, label, progress, others) => {
   /** @type {(share: number, aside?: number) => Box} Messages keep to the right. */
   const boxAt = (share, aside = 6) => {
     /** @type {(start: number, bend: number, finish: number) => number} */
-    const along = (start, bend, finish) => (1 - share) ** 2 * start + 2 * share * (1 - share) * bend + share ** 2 * finish;
-    return {...size, x: along(x1, bendX, x2) + (aside * (y1 - y2)) / length, y: along(y1, bendY, y2) + (aside * (x2 - x1)) / length};
+    const along = (start, bend, finish) =>
+      (1 - share) ** 2 * start + 2 * share * (1 - share) * bend + share ** 2 * finish;
+    return {
+      ...size,
+      x: along(x1, bendX, x2) + (aside * (y1 - y2)) / length,
+      y: along(y1, bendY, y2) + (aside * (x2 - x1)) / length,
+    };
   };
   /** @type {(box: Box) => boolean} */
   const isBetweenNodes = box => !coversNode(box, from) && !coversNode(box, to);
@@ -96,12 +130,20 @@ const findRoom = ({from, to, lateBy}, label, progress, others) => {
   const nearest = [wanted, ...way].sort((a, b) => Math.abs(a - wanted) - Math.abs(b - wanted));
 
   // Making room should not look like overtaking.
-  const earlier = others.filter(({message}) => !lateBy && message?.from === from && message.to === to && !isDropped(message));
+  const earlier = others.filter(
+    ({message}) => !lateBy && message?.from === from && message.to === to && !isDropped(message),
+  );
   /** @type {(box: Box) => boolean} */
-  const isInOrder = ({x, y}) => earlier.every(other => (x - other.x) * (x2 - x1) + (y - other.y) * (y2 - y1) < 1);
+  const isInOrder = ({x, y}) =>
+    earlier.every(other => (x - other.x) * (x2 - x1) + (y - other.y) * (y2 - y1) < 1);
   for (const shares of [nearest.filter(share => isInOrder(boxAt(share))), nearest])
     for (const aside of ASIDES) {
-      const room = shares.map(share => boxAt(share, aside)).find(box => !others.some(other => overlaps(box, other)) && isBetweenNodes(box) && isInPicture(box));
+      const room = shares
+        .map(share => boxAt(share, aside))
+        .find(
+          box =>
+            !others.some(other => overlaps(box, other)) && isBetweenNodes(box) && isInPicture(box),
+        );
       if (room) return room;
     }
   return boxAt(wanted);
@@ -118,13 +160,19 @@ const stopOf = message => {
 const placeMessage = (message, others) => {
   const {id, sent, end, fate, lateBy = 0} = message;
   // A message stays until the step that ends its way has shown it.
-  const isEnding = end === t && !hasHappened(end, eventKey(isDropped(message) ? 'drop' : 'recv', id));
-  const isSubject = isEnding || (shownEvent !== null && run.sentences[shownEvent]?.message === message);
-  const isGone = end < t - run.latency || (fate === 'arrived' && end <= t) || isQueuedAt(message, t);
+  const isEnding =
+    end === t && !hasHappened(end, eventKey(isDropped(message) ? 'drop' : 'recv', id));
+  const isSubject =
+    isEnding || (shownEvent !== null && run.sentences[shownEvent]?.message === message);
+  const isGone =
+    end < t - run.latency || (fate === 'arrived' && end <= t) || isQueuedAt(message, t);
   if (!hasHappened(sent, eventKey('send', id)) || (isGone && !isSubject)) return undefined;
 
   // A late message waits halfway, which is also where a copy appears.
-  const progress = Math.max(Math.min(0.5, (t - sent) / run.latency), (t - sent - lateBy) / run.latency);
+  const progress = Math.max(
+    Math.min(0.5, (t - sent) / run.latency),
+    (t - sent - lateBy) / run.latency,
+  );
   if (message.isCopy && progress < 0.5) return undefined;
 
   // A dropped message falls and fades.
@@ -136,11 +184,24 @@ const placeMessage = (message, others) => {
   const label = labelPill(message, isLost);
   // A central hub's links are too short for a waiting message's note beside another message.
   if (lateBy && progress === 0.5 && isHubCentred()) label.note = '';
-  const isCrowded = others.filter(other => other.message && linkId(other.message.from, other.message.to) === linkId(message.from, message.to)).length > 1;
+  const isCrowded =
+    others.filter(
+      other =>
+        other.message &&
+        linkId(other.message.from, other.message.to) === linkId(message.from, message.to),
+    ).length > 1;
   if (isCrowded && !isSubject) label.note = '';
   const box = findRoom(message, label, Math.min(progress, stop), others);
   const kind = `message ${isLost ? 'lost' : colourOf(message)}${fall ? ' falling' : ''}`;
-  return {...label, ...box, key: String(id), kind, y: box.y + 30 * fall, opacity: 1 - fall, message};
+  return {
+    ...label,
+    ...box,
+    key: String(id),
+    kind,
+    y: box.y + 30 * fall,
+    opacity: 1 - fall,
+    message,
+  };
 };
 
 /** @type {(request: ClientRequest) => Pill[]} A client's request fades beside its node. */
@@ -150,7 +211,17 @@ const placeRequest = ({id, t: at, node, value}) => {
 
   const label = {text: clip(String(value), 24), note: 'client'};
   const [[x, y], size] = [place(node), measurePill(label)];
-  return [{...label, ...size, key: `client-${id}`, kind: 'client', x: x + (x < -1 ? -1 : 1) * 76 * nodeScale(), y, opacity: 1 - age * 0.5}];
+  return [
+    {
+      ...label,
+      ...size,
+      key: `client-${id}`,
+      kind: 'client',
+      x: x + (x < -1 ? -1 : 1) * 76 * nodeScale(),
+      y,
+      opacity: 1 - age * 0.5,
+    },
+  ];
 };
 
 const drawMessages = () => {

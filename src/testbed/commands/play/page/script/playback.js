@@ -13,7 +13,12 @@ const findNextHold = () => {
 };
 
 /** Whether nothing more will happen unless the user acts. */
-const isFinished = () => t >= run.end && story.steps.length > 0 && !isFollowing && (!DATA.isLive || hasEnded) && findNextHold() < 0;
+const isFinished = () =>
+  t >= run.end &&
+  story.steps.length > 0 &&
+  !isFollowing &&
+  (!DATA.isLive || hasEnded) &&
+  findNextHold() < 0;
 
 /** Disables the playback controls that would do nothing. */
 const disableIdleControls = () => {
@@ -38,7 +43,26 @@ const disableIdleControls = () => {
 /** @type {unknown[]} What the page was last drawn from. */
 let drawnState = [];
 const drawAll = () => {
-  const state = [t, run, run.end, run.logs.length, story, discards.length, shownEvent, isPlaying, isFollowing, hasEnded, isQuiet(), isPollOverdue(), run.responsive.size, run.service, run.topology, stderrToggle.checked, linkMenu.selectedIndex, $('lanes').clientWidth];
+  const state = [
+    t,
+    run,
+    run.end,
+    run.logs.length,
+    story,
+    discards.length,
+    shownEvent,
+    isPlaying,
+    isFollowing,
+    hasEnded,
+    isQuiet(),
+    isPollOverdue(),
+    run.responsive.size,
+    run.service,
+    run.topology,
+    stderrToggle.checked,
+    linkMenu.selectedIndex,
+    $('lanes').clientWidth,
+  ];
   if (state.every((each, index) => each === drawnState[index])) return;
   drawnState = state;
   layOut();
@@ -53,16 +77,26 @@ const drawAll = () => {
   drawNotes();
   drawDiscard();
   disableIdleControls();
-  setText($('clock'), `${seconds(t)}, ${plural(sentMessages().filter(each => each.sent <= t).length, 'message')}`);
-  setText($('play'), isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : hasHolds() ? 'Continue' : 'Play');
+  setText(
+    $('clock'),
+    `${seconds(t)}, ${plural(sentMessages().filter(each => each.sent <= t).length, 'message')}`,
+  );
+  setText(
+    $('play'),
+    isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : hasHolds() ? 'Continue' : 'Play',
+  );
   $('speedlabel').hidden = isFollowing;
   $('now').hidden = !DATA.isLive || isFollowing || hasEnded;
   slider.max = String(Math.max(run.end, 1));
   if (document.activeElement !== slider) slider.value = String(t);
 };
 
-/** @type {(message: Message) => boolean} A late message moves only at the start and the end of its way. */
-const isMoving = ({sent, lateBy = 0}) => [sent, sent + lateBy].some(start => start <= t && t < start + run.latency * 1.4);
+/**
+ * A late message moves only at the start and the end of its way.
+ * @type {(message: Message) => boolean}
+ */
+const isMoving = ({sent, lateBy = 0}) =>
+  [sent, sent + lateBy].some(start => start <= t && t < start + run.latency * 1.4);
 
 /** @type {(elapsed: number) => void} Advances the time on screen after this much real time. */
 const advance = elapsed => {
@@ -80,7 +114,14 @@ const advance = elapsed => {
   if (hold >= 0 && t >= run.sentences[hold].at) showEvent(hold);
   if (stepEnd !== null && t >= stepEnd) stepEnd = null;
   // Slow playback also catches up with the nodes between two of their events.
-  if (DATA.isLive && isPlaying && !hasEnded && t >= run.end && (speedMenu.value === '1' || isQuiet())) follow();
+  if (
+    DATA.isLive &&
+    isPlaying &&
+    !hasEnded &&
+    t >= run.end &&
+    (speedMenu.value === '1' || isQuiet())
+  )
+    follow();
 };
 
 /** @type {(now: number) => void} */
@@ -94,7 +135,10 @@ const animate = now => {
   requestAnimationFrame(animate);
 };
 
-/** Plays the story from its beginning, or waits there if it has captions. Processes are shown live only if their messages are slow enough to watch. */
+/**
+ * Plays the story from its beginning, or waits there if it has captions. Processes are shown live
+ * only if their messages are slow enough to watch.
+ */
 const playFromStart = () => {
   [t, isPlaying, stepEnd] = [0, true, null];
   if (hasHolds()) rewind();
@@ -109,7 +153,10 @@ const goTo = at => {
   closeDetails();
 };
 
-/** @type {(index: number) => void} Goes to an event. Later ones at the same time have not happened yet. */
+/**
+ * Goes to an event. Later ones at the same time have not happened yet.
+ * @type {(index: number) => void}
+ */
 const showEvent = index => {
   if (!run.sentences[index]) return;
   goTo(run.sentences[index].at);
@@ -129,7 +176,11 @@ const stepBack = () => showEvent(Math.max(0, currentEvent() - 1));
 const stepToCaption = isForward => {
   const now = currentEvent();
   const captions = run.sentences.flatMap((each, index) => (each.isCaption ? [index] : []));
-  showEvent(isForward ? captions.find(index => index > now) ?? run.sentences.length - 1 : captions.findLast(index => index < now) ?? 0);
+  showEvent(
+    isForward
+      ? (captions.find(index => index > now) ?? run.sentences.length - 1)
+      : (captions.findLast(index => index < now) ?? 0),
+  );
 };
 
 const togglePlaying = () => {

@@ -10,14 +10,19 @@ const findBatch = (node, sent, received) => {
   if (run.workload === 'kafka') return [];
   const arrived = received.flatMap(each => each.payload);
   // A counter's total, like a write, replaces the earlier ones for its key.
-  const items = run.workload === 'broadcast'
-    ? valuesAt(node, t).values.filter(value => run.requests.some(each => each.value === value))
-    : node === 0 ? [...new Map(arrived.map(item => [String(item).split('=')[0], item])).values()] : [];
+  const items =
+    run.workload === 'broadcast'
+      ? valuesAt(node, t).values.filter(value => run.requests.some(each => each.value === value))
+      : node === 0
+        ? [...new Map(arrived.map(item => [String(item).split('=')[0], item])).values()]
+        : [];
   const peers = neighboursOf(node).filter(peer => !isDownAt(peer, t) && !isCutAt(node, peer, t));
   return peers.flatMap(peer => {
     const known = new Set([
       ...(isCounter() ? [] : valuesAt(peer, t).values),
-      ...[...sent, ...received].filter(each => each.from === peer || each.to === peer).flatMap(each => each.payload),
+      ...[...sent, ...received]
+        .filter(each => each.from === peer || each.to === peer)
+        .flatMap(each => each.payload),
     ]);
     return items.filter(item => !known.has(item));
   });
@@ -29,21 +34,41 @@ const findBatch = (node, sent, received) => {
  */
 const findUnacked = (sent, received) => {
   const acks = new Map();
-  for (const {from, body} of received) acks.set(`${from} ${body.peer}`, Math.max(body.ack ?? 0, acks.get(`${from} ${body.peer}`) ?? 0));
-  const unacked = sent.filter(each => each.payload.length).flatMap(({to, body}) =>
-    payloadOf({values: body.values?.slice(Math.max(0, (acks.get(`${to} ${body.epoch}`) ?? 0) - body.offset))}));
+  for (const {from, body} of received)
+    acks.set(
+      `${from} ${body.peer}`,
+      Math.max(body.ack ?? 0, acks.get(`${from} ${body.peer}`) ?? 0),
+    );
+  const unacked = sent
+    .filter(each => each.payload.length)
+    .flatMap(({to, body}) =>
+      payloadOf({
+        values: body.values?.slice(
+          Math.max(0, (acks.get(`${to} ${body.epoch}`) ?? 0) - body.offset),
+        ),
+      }),
+    );
   return [...new Set(unacked)];
 };
 
 /** @type {(message: Message) => any[]} The sender's own items of the log protocol. */
-const logItemsOf = ({from, body}) => /** @type {any[]} */ (body.values ?? []).filter(item => item?.from === from && item.term !== undefined);
+const logItemsOf = ({from, body}) =>
+  /** @type {any[]} */ (body.values ?? []).filter(
+    item => item?.from === from && item.term !== undefined,
+  );
 
 /** @type {() => NodeState[]} The state of each node at the time on screen. */
 const findNodeStates = () => {
   // An edited star may have other links.
-  const isKnown = isHubcast || (isStar() && run.messages.every(({from, to, body}) => isSpokeDelta(from, to, body)));
+  const isKnown =
+    isHubcast ||
+    (isStar() && run.messages.every(({from, to, body}) => isSpokeDelta(from, to, body)));
   /** @type {NodeState[]} */
-  const states = allNodes().map(node => ({role: !isKnown ? '' : node ? 'leaf' : 'hub', status: [], batch: hasStreams() ? findUnsent(node) : []}));
+  const states = allNodes().map(node => ({
+    role: !isKnown ? '' : node ? 'leaf' : 'hub',
+    status: [],
+    batch: hasStreams() ? findUnsent(node) : [],
+  }));
   for (const node of allNodes().filter(node => isDownAt(node, t))) {
     const queued = run.messages.filter(each => each.to === node && isQueuedAt(each, t)).length;
     if (queued) states[node].status.push(`${plural(queued, 'message')} queued`);
@@ -54,22 +79,31 @@ const findNodeStates = () => {
   for (const node of allNodes().filter(node => !isDownAt(node, t))) {
     const since = lastKill(node, t);
     const sent = messages.filter(each => each.from === node && each.sent > since);
-    const received = messages.filter(each => each.to === node && each.fate === 'arrived' && each.end <= t && each.end > since);
+    const received = messages.filter(
+      each => each.to === node && each.fate === 'arrived' && each.end <= t && each.end > since,
+    );
     // `need` is odd while a leaf needs its link to another: a backup hub if that is an earlier one.
     for (const [peer, need] of new Map(sent.map(each => [each.to, each.body.need])))
       if (need % 2 === 1 && 0 < peer && peer < node) states[peer].role = 'backup hub';
     if (run.workload === 'kafka') {
       const items = sent.flatMap(logItemsOf);
       // A probe retransmits old items, so the last item sent need not be the newest.
-      const newest = (/** @type {string} */ name) => items.reduce((most, item) => Math.max(most, item[name] ?? 0), 0);
-      if (items.length) states[node].status.push(`term ${newest('term')}, commit ${newest('commit')}`);
+      const newest = (/** @type {string} */ name) =>
+        items.reduce((most, item) => Math.max(most, item[name] ?? 0), 0);
+      if (items.length)
+        states[node].status.push(`term ${newest('term')}, commit ${newest('commit')}`);
       const append = items.findLast(item => item.append && item.term === newest('term'));
       if (append?.term > leader.term) leader = {node, term: append.term};
       continue;
     }
-    const [waiting, unacked] = [new Set(findBatch(node, sent, received)), findUnacked(sent, received)];
+    const [waiting, unacked] = [
+      new Set(findBatch(node, sent, received)),
+      findUnacked(sent, received),
+    ];
     // In the order in which the node holds them, whichever peer they wait for.
-    const batch = [...new Set([...valuesAt(node, t).values.filter(value => waiting.has(value)), ...waiting])];
+    const batch = [
+      ...new Set([...valuesAt(node, t).values.filter(value => waiting.has(value)), ...waiting]),
+    ];
     states[node].batch = batch;
     if (batch.length) states[node].status.push(`next batch: ${abbreviate(batch)}`);
     if (unacked.length) states[node].status.push(`awaits ack: ${abbreviate(unacked)}`);

@@ -14,24 +14,28 @@
  * @property {number} end When it arrived or was dropped; `Infinity` until then.
  * @property {string} fate Empty, `arrived`, or why it was dropped: `loss`, `partition` or `down`.
  * @property {Message} [original] The last message on this link that had all of its content.
- * @property {number} [lateBy] How much longer than the latency it takes, if the story has delayed it or it is a copy.
+ * @property {number} [lateBy] How much longer than the latency it takes, if the story has delayed
+ *   it or it is a copy.
  * @property {boolean} [isCopy] Whether the network made it, by duplicating another.
  *
  * @typedef {object} Sentence
  * @property {number} at
  * @property {string} words
- * @property {boolean} [isCaption] Whether it is a `say` of the story, or a remark of the transcript.
+ * @property {boolean} [isCaption] Whether it is a `say` of the story, or a remark of the
+ *   transcript.
  * @property {Message} [message]
  * @property {ClientRequest} [request]
  * @property {string} [key] The `eventKey` of the event that it describes.
  *
- * @typedef {{t: number, values: any[], key?: string}} Snapshot `key` is the `eventKey` of the input that led to it.
+ * @typedef {{t: number, values: any[], key?: string}} Snapshot `key` is the `eventKey` of the input
+ *   that led to it.
  */
 
 /** The index of a service such as seq-kv, which is above that of any node. */
 const SERVICE = 99;
 /** @type {(name: string) => number} */
-const indexOf = name => (/^n\d+$/.test(name) ? Number(name.slice(1)) : /^\w+-(kv|tso)$/.test(name) ? SERVICE : -1);
+const indexOf = name =>
+  /^n\d+$/.test(name) ? Number(name.slice(1)) : /^\w+-(kv|tso)$/.test(name) ? SERVICE : -1;
 /** @type {(node: number) => string} */
 const nameOf = node => (node === SERVICE ? run.service : `n${node}`);
 
@@ -57,9 +61,15 @@ class Run {
   messages = [];
   /** @type {Map<number, Message>} */
   byId = new Map();
-  /** @type {Map<string, Message>} The last message with each link and content, or the star's last delta on each link. */
+  /**
+   * The last message with each link and content, or the star's last delta on each link.
+   * @type {Map<string, Message>}
+   */
   byContent = new Map();
-  /** @type {Map<string, Message>} The first message with each label, in either direction of each link. */
+  /**
+   * The first message with each label, in either direction of each link.
+   * @type {Map<string, Message>}
+   */
   firstByLabel = new Map();
   /** @type {Message | undefined} The first retransmission that came before a reply could. */
   premature;
@@ -101,7 +111,10 @@ class Run {
 const timeOf = event => Math.round(event.t - run.zero * 1000) / 1000;
 /** @type {(event: any) => number} */
 const messageIdOf = ({id, copy}) => (copy ? -id : id);
-/** @type {(name: string, id: number) => string} Identifies an event of a message, such as its `send` or its `recv`. */
+/**
+ * Identifies an event of a message, such as its `send` or its `recv`.
+ * @type {(name: string, id: number) => string}
+ */
 const eventKey = (name, id) => `${name} ${id}`;
 /** @type {(message: Message) => number} When a message reaches the end of its link. */
 const dueOf = ({sent, lateBy = 0}) => sent + run.latency + lateBy;
@@ -114,39 +127,64 @@ const isCounter = () => run.workload.endsWith('counter');
 const isTxn = () => run.workload.startsWith('txn');
 const allNodes = () => [...Array(run.nodes).keys()];
 /** @type {(node: number, time: number) => Snapshot} */
-const valuesAt = (node, time) => run.values[node].findLast(each => each.t <= time) ?? run.values[node][0];
+const valuesAt = (node, time) =>
+  run.values[node].findLast(each => each.t <= time) ?? run.values[node][0];
 /** @type {(node: number, time: number) => boolean} */
-const isDownAt = (node, time) => run.outages.findLast(each => each.node === node && each.t <= time)?.isDown ?? false;
+const isDownAt = (node, time) =>
+  run.outages.findLast(each => each.node === node && each.t <= time)?.isDown ?? false;
 /** @type {(node: number, time: number) => number} When the node was last killed; -1 if never. */
-const lastKill = (node, time) => run.outages.findLast(each => each.node === node && each.isDown && each.t <= time)?.t ?? -1;
+const lastKill = (node, time) =>
+  run.outages.findLast(each => each.node === node && each.isDown && each.t <= time)?.t ?? -1;
 /** @type {(time: number) => string[]} */
 const cutsAt = time => run.cuts.findLast(each => each.t <= time)?.pairs ?? [];
 /** @type {(a: number, b: number, time: number) => boolean} */
-const isCutAt = (a, b, time) => cutsAt(time).some(pair => pair === `${a},${b}` || pair === `${b},${a}`);
+const isCutAt = (a, b, time) =>
+  cutsAt(time).some(pair => pair === `${a},${b}` || pair === `${b},${a}`);
 /** @type {(node: number, time: number) => boolean} */
-const hasCutLink = (node, time) => cutsAt(time).some(pair => pair.split(',').includes(String(node)));
+const hasCutLink = (node, time) =>
+  cutsAt(time).some(pair => pair.split(',').includes(String(node)));
 /** @type {(node: number, time: number) => boolean} */
-const isCutOff = (node, time) => allNodes().every(other => other === node || isCutAt(node, other, time));
+const isCutOff = (node, time) =>
+  allNodes().every(other => other === node || isCutAt(node, other, time));
 /** @type {(id: string, time: number) => boolean} Whether a link is set to drop its next message. */
 const isArmedAt = (id, time) => {
-  const step = story.steps.findLast(({at, link}) => link && at <= time + 1 && linkId(link[0], link[1]) === id);
+  const step = story.steps.findLast(
+    ({at, link}) => link && at <= time + 1 && linkId(link[0], link[1]) === id,
+  );
   // A step's time is rounded up to a whole millisecond.
-  return step !== undefined && !run.messages.some(({from, to, sent, fate}) =>
-    fate === 'loss' && sent > step.at - 1 && sent <= time && linkId(from, to) === id);
+  return (
+    step !== undefined &&
+    !run.messages.some(
+      ({from, to, sent, fate}) =>
+        fate === 'loss' && sent > step.at - 1 && sent <= time && linkId(from, to) === id,
+    )
+  );
 };
 /** @type {(message: Message) => boolean} */
 const isDropped = ({fate}) => fate !== '' && fate !== 'arrived';
 /** @type {(message: Message, time: number) => boolean} Whether it waits for a node that is down. */
-const isQueuedAt = (message, time) => dueOf(message) <= time && message.end > time && isDownAt(message.to, time);
-/** @type {(message: Message) => boolean} Whether a user's node resent it in less than a round trip. */
-const isPremature = ({original, sent}) => !isHubcast && original !== undefined && sent - original.sent < 2 * run.latency;
+const isQueuedAt = (message, time) =>
+  dueOf(message) <= time && message.end > time && isDownAt(message.to, time);
+/**
+ * Whether a user's node resent it in less than a round trip.
+ * @type {(message: Message) => boolean}
+ */
+const isPremature = ({original, sent}) =>
+  !isHubcast && original !== undefined && sent - original.sent < 2 * run.latency;
 
 /** @type {(list: Sentence[]) => unknown} */
 const sortByTime = list => list.sort((a, b) => a.at - b.at);
-/** @type {(at: number, words: string, subject?: Partial<Sentence>) => unknown} Describes an event, unless the transcript does. */
-const tell = (at, words, subject) => run.hasTranscript || run.sentences.push({at, words, ...subject});
+/**
+ * Describes an event, unless the transcript does.
+ * @type {(at: number, words: string, subject?: Partial<Sentence>) => unknown}
+ */
+const tell = (at, words, subject) =>
+  run.hasTranscript || run.sentences.push({at, words, ...subject});
 
-/** @type {(id: unknown) => unknown} A `msg_id` or `in_reply_to`. Many encoders write an absent one as null. */
+/**
+ * A `msg_id` or `in_reply_to`. Many encoders write an absent one as null.
+ * @type {(id: unknown) => unknown}
+ */
 const idOf = id => id ?? undefined;
 
 /** @type {(delta: Message) => number} The offset after a delta's last value. */
@@ -158,7 +196,8 @@ const streamEndOf = ({body}) => body.offset + (body.values?.length ?? 0);
  */
 const findOriginal = message => {
   const {from, to, body, phrase, sent} = message;
-  // The star's deltas shrink as acks arrive, so their offsets show what is new. A restart resets those.
+  // The star's deltas shrink as acks arrive, so their offsets show what is new. A restart resets
+  // those.
   const isInStream = isStarDelta(body);
   const key = `${from} ${to} ${isInStream ? lastKill(from, sent) : `${asText(body.type)} ${phrase}`}`;
   const last = run.byContent.get(key);
@@ -183,7 +222,19 @@ const addMessage = (at, id, from, to, body) => {
   const payload = payloadOf(body);
   const [label, phrase] = describeBody(body, payload);
   /** @type {Message} */
-  const message = {id, from, to, body, payload, label: clip(label, 24), phrase, numbers: describeNumbers(body, payload), sent: at, end: Infinity, fate: ''};
+  const message = {
+    id,
+    from,
+    to,
+    body,
+    payload,
+    label: clip(label, 24),
+    phrase,
+    numbers: describeNumbers(body, payload),
+    sent: at,
+    end: Infinity,
+    fate: '',
+  };
   if (payload.length && Math.max(from, to) < SERVICE && !isAnswer(message)) {
     message.original = findOriginal(message);
     if (isPremature(message)) run.premature ??= message;
@@ -192,11 +243,15 @@ const addMessage = (at, id, from, to, body) => {
   run.byId.set(id, message);
   const link = linkId(from, to);
   if (!run.used.has(link)) run.used.set(link, at);
-  if (!run.firstByLabel.has(`${link} ${message.label}`)) run.firstByLabel.set(`${link} ${message.label}`, message);
+  if (!run.firstByLabel.has(`${link} ${message.label}`))
+    run.firstByLabel.set(`${link} ${message.label}`, message);
   tell(at, describeSending(message), {message, key: eventKey('send', id)});
 };
 
-/** @type {(message: Message, event: any) => void} Applies the `delay` or `duplicate` that follows a message's `send`. */
+/**
+ * Applies the `delay` or `duplicate` that follows a message's `send`.
+ * @type {(message: Message, event: any) => void}
+ */
 const addLateArrival = (message, {event, by, after}) => {
   if (event === 'delay') message.lateBy = by / 1000;
   else {
@@ -215,7 +270,8 @@ const addSend = (at, {id, message: {src, dest, body}}) => {
   if (from === SERVICE || to === SERVICE) {
     run.service ||= from === SERVICE ? src : dest;
     // A node may also call a service because the page polls it, which is not part of the story.
-    const isReply = from === SERVICE && run.asked.delete(`${dest} ${asText(idOf(body.in_reply_to))}`);
+    const isReply =
+      from === SERVICE && run.asked.delete(`${dest} ${asText(idOf(body.in_reply_to))}`);
     if (!isReply && ![...run.waiting.values()].some(each => each.node === from)) return false;
     if (!isReply) run.asked.add(`${src} ${asText(idOf(body.msg_id))}`);
     run.service = from === SERVICE ? src : dest;
@@ -234,18 +290,32 @@ const addSnapshot = (at, {node, values}) => {
   run.responsive.add(node);
   if (isCounter()) values = values.map(Number);
   // The final polls may return a log in several parts.
-  if (run.isInferred && run.isOver) run.finalReads.set(node, (values = [...(run.finalReads.get(node) ?? []), ...values]));
-  // A poll sees a change up to 200 ms after the message that caused it. A transcript's times are exact.
+  if (run.isInferred && run.isOver)
+    run.finalReads.set(node, (values = [...(run.finalReads.get(node) ?? []), ...values]));
+  // A poll sees a change up to 200 ms after the message that caused it. A transcript's times are
+  // exact.
   const input = run.lastInput[node];
-  run.values[node].push(input && at - input.t <= (run.hasTranscript ? 0 : 250) ? {...input, values} : {t: at, values});
+  run.values[node].push(
+    input && at - input.t <= (run.hasTranscript ? 0 : 250) ? {...input, values} : {t: at, values},
+  );
 };
 
 /** @type {(topology: Record<string, string[]>) => Set<string>} */
 const linksOf = topology =>
-  new Set(Object.entries(topology).flatMap(([node, others]) => others.map(other => linkId(indexOf(node), indexOf(other)))));
+  new Set(
+    Object.entries(topology).flatMap(([node, others]) =>
+      others.map(other => linkId(indexOf(node), indexOf(other))),
+    ),
+  );
 
-/** @type {(event: any) => boolean} Whether an event is about a message between a user's nodes during their setup. */
-const isSentAtInit = ({id, message}) => run.zero === Infinity && !story.isWarm && !isHubcast &&
+/**
+ * Whether an event is about a message between a user's nodes during their setup.
+ * @type {(event: any) => boolean}
+ */
+const isSentAtInit = ({id, message}) =>
+  run.zero === Infinity &&
+  !story.isWarm &&
+  !isHubcast &&
   (message ? [message.src, message.dest].every(name => /^n\d+$/.test(name)) : run.byId.has(id));
 
 /** @type {(lines: any[]) => void} */
@@ -254,7 +324,12 @@ const addLines = lines => {
     run.lines.push(event);
     if (event.event === 'unpolled') run.isInferred = true;
     // Only the first one is sure to come from the testbed.
-    if (!run.topology && run.workload === 'broadcast' && event.message?.body.type === 'topology' && event.message.src.startsWith('c'))
+    if (
+      !run.topology &&
+      run.workload === 'broadcast' &&
+      event.message?.body.type === 'topology' &&
+      event.message.src.startsWith('c')
+    )
       run.topology = linksOf(event.message.body.topology);
     if (event.event === 'begin') run.zero = event.t / 1000;
     const at = isSentAtInit(event) ? 0 : timeOf(event);
@@ -270,28 +345,45 @@ const addLines = lines => {
         [known.end, known.fate] = [at, 'arrived'];
         run.lastInput[known.to] = {t: at, key: eventKey('recv', known.id)};
         inferValues(at, known.to, known.body);
-        if (Math.max(known.from, known.to) < SERVICE) tell(at, describeArrival(known), {message: known, key: eventKey('recv', known.id)});
+        if (Math.max(known.from, known.to) < SERVICE)
+          tell(at, describeArrival(known), {message: known, key: eventKey('recv', known.id)});
         break;
       case 'drop':
         if (!known) continue;
         [known.end, known.fate] = [at, event.why];
         tell(at, describeDrop(known), {message: known, key: eventKey('drop', known.id)});
         break;
-      case 'delay': case 'duplicate':
+      case 'delay':
+      case 'duplicate':
         if (known) addLateArrival(known, event);
         break;
-      case 'values': addSnapshot(at, event); break;
-      case 'cut': run.cuts.push({t: at, pairs: event.src_dest.map(String)}); break;
-      case 'heal': run.cuts.push({t: at, pairs: []}); break;
-      case 'kill': case 'start':
+      case 'values':
+        addSnapshot(at, event);
+        break;
+      case 'cut':
+        run.cuts.push({t: at, pairs: event.src_dest.map(String)});
+        break;
+      case 'heal':
+        run.cuts.push({t: at, pairs: []});
+        break;
+      case 'kill':
+      case 'start':
         for (const node of event.nodes) {
           run.outages.push({t: at, node, isDown: event.event === 'kill'});
           if (event.event === 'kill') run.values[node].push({t: at, values: []});
-          tell(at, event.event === 'kill' ? `n${node} is killed and loses its memory` : `n${node} restarts`);
+          tell(
+            at,
+            event.event === 'kill'
+              ? `n${node} is killed and loses its memory`
+              : `n${node} restarts`,
+          );
         }
         break;
-      case 'end': run.isOver = true; continue;
-      default: continue;
+      case 'end':
+        run.isOver = true;
+        continue;
+      default:
+        continue;
     }
     run.end = Math.max(run.end, at);
   }
@@ -302,11 +394,15 @@ const addLines = lines => {
 const resetRun = (hasTranscript = false) => {
   run = new Run();
   run.hasTranscript = hasTranscript;
-  if (!hasTranscript) run.sentences = story.captions.map(([at, words]) => ({at, words, isCaption: true}));
+  if (!hasTranscript)
+    run.sentences = story.captions.map(([at, words]) => ({at, words, isCaption: true}));
   shownEvent = null;
 };
 
-/** @type {Record<string, string>} What the transcript's marks say has happened to a message or a request. */
+/**
+ * What the transcript's marks say has happened to a message or a request.
+ * @type {Record<string, string>}
+ */
 const EVENT_OF_MARK = {'@': 'send', o: 'send', '*': 'recv', x: 'drop', '~': 'queue'};
 
 /** @type {(recording: Recording) => void} Replaces the run with a complete recording. */
@@ -315,7 +411,10 @@ const loadRun = ({lines, sentences}) => {
   if (!lines.some(line => line.event === 'begin')) run.zero = 0;
   addLines(lines);
   run.sleeps = findSleeps(lines);
-  /** @type {Map<string, Sentence>} Decisions to send, by time and link. The message replaces its decision. */
+  /**
+   * Decisions to send, by time and link. The message replaces its decision.
+   * @type {Map<string, Sentence>}
+   */
   const decisions = new Map();
   const [sent, untold] = [sentMessages(), [...run.requests]];
   for (const {at, mark, message: index, isCopy, words} of sentences) {
@@ -323,14 +422,22 @@ const loadRun = ({lines, sentences}) => {
     const message = first && isCopy ? copyOf(first) : first;
     const request = mark === '@' && untold[0]?.t === at / 1000 ? untold.shift() : undefined;
     const subject = message ?? request;
-    const sentence = {at: at / 1000, message, request, key: subject && eventKey(EVENT_OF_MARK[mark], subject.id), isCaption: mark === ' ', words};
+    const sentence = {
+      at: at / 1000,
+      message,
+      request,
+      key: subject && eventKey(EVENT_OF_MARK[mark], subject.id),
+      isCaption: mark === ' ',
+      words,
+    };
 
     const decided = message ? null : words.match(DECISION_TO_SEND);
     if (decided) decisions.set([at, decided[1], decided[2]].join(), sentence);
     if (message) {
       const key = [at, message.from, message.to].join();
       const decision = mark === 'o' ? decisions.get(key) : undefined;
-      if (decision && decisions.delete(key)) run.sentences.splice(run.sentences.lastIndexOf(decision), 1);
+      if (decision && decisions.delete(key))
+        run.sentences.splice(run.sentences.lastIndexOf(decision), 1);
       sentence.words = rewordTranscript(message, mark, decision?.words ?? words);
     }
     run.sentences.push(sentence);

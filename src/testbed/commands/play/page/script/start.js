@@ -9,7 +9,11 @@ const followLink = () => {
 const resumeSession = () => {
   try {
     const saved = JSON.parse(sessionStorage.getItem('hubcast-play') ?? 'null');
-    window.onpagehide = () => sessionStorage.setItem('hubcast-play', JSON.stringify({versions, discards, t, isPlaying, shownEvent}));
+    window.onpagehide = () =>
+      sessionStorage.setItem(
+        'hubcast-play',
+        JSON.stringify({versions, discards, t, isPlaying, shownEvent}),
+      );
     if (saved?.versions.at(-1) !== story.text) return;
     ({versions, discards = []} = saved);
     if (DATA.isLive) follow();

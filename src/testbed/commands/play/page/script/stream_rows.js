@@ -1,6 +1,9 @@
 // Draws the star's streams: a row of cells for each direction of a link.
 
-/** @type {(values: number[]) => number} How many cells fit into a row. A longer stream is folded. */
+/**
+ * How many cells fit into a row. A longer stream is folded.
+ * @type {(values: number[]) => number}
+ */
 const countCells = values => (values.some(value => asText(value).length > 3) ? 4 : 6);
 /** In a larger cluster, only one link is shown. */
 const MAX_NODES_WITH_ALL_STREAMS = 3;
@@ -23,19 +26,47 @@ const drawCell = ({values, acked, sent, length}, start, end) => {
   if (start >= length) return html('div', {class: 'cell'}, html('small', {}, offsets));
 
   const state = start < acked ? 'acked' : start < sent ? 'sent' : 'batch';
-  const box = html('b', {title: abbreviate(values.slice(start, end))}, end - start > 1 ? '\u2026' : asText(values[start]));
-  return html('div', {class: `cell ${state}`}, html('small', {}, offsets), box, html('small', {}, state));
+  const box = html(
+    'b',
+    {title: abbreviate(values.slice(start, end))},
+    end - start > 1 ? '\u2026' : asText(values[start]),
+  );
+  return html(
+    'div',
+    {class: `cell ${state}`},
+    html('small', {}, offsets),
+    box,
+    html('small', {}, state),
+  );
 };
 
-/** @type {(node: number, counts: string, waits: Record<string, number | undefined>) => HTMLElement} One end's counts, and since when it waits for what. */
-const drawEnd = (node, counts, waits) => html('div', {class: 'end'},
-  html('b', {}, `n${node}: `), isDownAt(node, t) ? 'down' : counts,
-  ...Object.entries(waits).flatMap(([words, since]) => (since === undefined ? [] : [html('div', {class: 'wait'}, `${words} for ${Math.round(t - since)} ms`)])));
+/**
+ * One end's counts, and since when it waits for what.
+ * @type {(node: number, counts: string, waits: Record<string, number | undefined>) => HTMLElement}
+ */
+const drawEnd = (node, counts, waits) =>
+  html(
+    'div',
+    {class: 'end'},
+    html('b', {}, `n${node}: `),
+    isDownAt(node, t) ? 'down' : counts,
+    ...Object.entries(waits).flatMap(([words, since]) =>
+      since === undefined
+        ? []
+        : [html('div', {class: 'wait'}, `${words} for ${Math.round(t - since)} ms`)],
+    ),
+  );
 
-/** @type {(from: number, to: number) => boolean} Whether the step on screen has changed what a row shows. */
+/**
+ * Whether the step on screen has changed what a row shows.
+ * @type {(from: number, to: number) => boolean}
+ */
 const hasChanged = (from, to) => {
   const [before, after] = [run.sentences[currentEvent()]?.key, undefined].map(key => {
-    const [{length, acked, sent, unackedSince}, {received, owedSince}] = [findLink(from, to, key), findLink(to, from, key)];
+    const [{length, acked, sent, unackedSince}, {received, owedSince}] = [
+      findLink(from, to, key),
+      findLink(to, from, key),
+    ];
     return [length, acked, sent, unackedSince, received, owedSince].join();
   });
   return before !== after;
@@ -49,17 +80,35 @@ const drawStream = (from, to) => {
   const mark = html('div', {class: 'mark'}, html('span', {}, `\u25b2 n${to}`));
   if (!isDownAt(to, t)) cells.splice(edges.indexOf(receiver.received), 0, mark);
 
-  const facts = html('div', {class: 'facts'},
-    drawEnd(from, `acked ${sender.acked}, sent ${sender.sent}, unacked ${sender.length - sender.acked}`, {'no ack': sender.unackedSince, unsent: sender.unsentSince}),
-    drawEnd(to, `received ${receiver.received}`, {'ack owed': receiver.owedSince}));
+  const facts = html(
+    'div',
+    {class: 'facts'},
+    drawEnd(
+      from,
+      `acked ${sender.acked}, sent ${sender.sent}, unacked ${sender.length - sender.acked}`,
+      {'no ack': sender.unackedSince, unsent: sender.unsentSince},
+    ),
+    drawEnd(to, `received ${receiver.received}`, {'ack owed': receiver.owedSince}),
+  );
   const state = hasChanged(from, to) ? ' changed' : edges.length === 1 ? ' empty' : '';
-  return html('div', {class: `stream${state}`, id: `stream-${from}-${to}`}, html('b', {}, `n${from} \u2192 n${to}`), html('div', {class: 'cells'}, ...cells), facts);
+  return html(
+    'div',
+    {class: `stream${state}`, id: `stream-${from}-${to}`},
+    html('b', {}, `n${from} \u2192 n${to}`),
+    html('div', {class: 'cells'}, ...cells),
+    facts,
+  );
 };
 
-/** @type {() => number[]} The leaves whose links are shown: all, the user's pick, or the last one that a step was about. */
+/**
+ * The leaves whose links are shown: all, the user's pick, or the last one that a step was about.
+ * @type {() => number[]}
+ */
 const findShownLeaves = () => {
   if (run.nodes <= MAX_NODES_WITH_ALL_STREAMS) return neighboursOf(0);
-  const leaves = run.sentences.slice(0, currentEvent() + 1).map(({message, request}) => request?.node || message?.from || message?.to);
+  const leaves = run.sentences
+    .slice(0, currentEvent() + 1)
+    .map(({message, request}) => request?.node || message?.from || message?.to);
   return [linkMenu.selectedIndex || (leaves.findLast(leaf => leaf && leaf < run.nodes) ?? 1)];
 };
 
@@ -67,11 +116,19 @@ const drawStreams = () => {
   if (!isStar()) return;
   // The menu's nth entry is the link to the nth leaf.
   if (linkMenu.length !== run.nodes)
-    linkMenu.replaceChildren(new Option('of the current step'), ...neighboursOf(0).map(leaf => new Option(`between n0 and n${leaf}`)));
+    linkMenu.replaceChildren(
+      new Option('of the current step'),
+      ...neighboursOf(0).map(leaf => new Option(`between n0 and n${leaf}`)),
+    );
   $('linklabel').hidden = run.nodes <= MAX_NODES_WITH_ALL_STREAMS || !hasStreams();
 
   const {at = 0, reason} = run.streams?.contradiction ?? {};
-  setText($('nostreams'), hasStreams() ? '' : `No streams are shown from ${seconds(at)} on, because they follow from the star's rules. ${reason}.`);
+  setText(
+    $('nostreams'),
+    hasStreams()
+      ? ''
+      : `No streams are shown from ${seconds(at)} on, because they follow from the star's rules. ${reason}.`,
+  );
   const leaves = hasStreams() ? findShownLeaves() : [];
   $('rows').replaceChildren(...leaves.flatMap(leaf => [drawStream(0, leaf), drawStream(leaf, 0)]));
 };

@@ -16,23 +16,36 @@
  *
  * @typedef {{offset: number, values: number[], ack: number}} Delta
  * @typedef {{from: number, to: number, delta: Delta, due: number}} Transit
- * @typedef {{at: number, line: number, key: string}} Cause An event: its time, its place in the recording and its `eventKey`.
- * @typedef {{cause: Cause, link: Link, input?: (link: Link) => Link}} Change A new state, and the input that led to it, if any.
+ * @typedef {{at: number, line: number, key: string}} Cause An event: its time, its place in the
+ *   recording and its `eventKey`.
+ * @typedef {{cause: Cause, link: Link, input?: (link: Link) => Link}} Change A new state, and the
+ *   input that led to it, if any.
  * @typedef {{node: number, value: number, at: number, reply: any}} Broadcast
  */
 
-/** How long a process may take to read an input. What it sends until then may have crossed that input. */
+/**
+ * How long a process may take to read an input. What it sends until then may have crossed that
+ * input.
+ */
 const READ_TIME = 250;
 
 /** @type {() => Link} */
 const newLink = () => ({values: [], length: 0, acked: 0, sent: 0, received: 0});
 /** @type {(node: number) => number[]} */
 const neighboursOf = node => (node === 0 ? allNodes().slice(1) : [0]);
-/** @type {(from: number, to: number, body: any) => boolean} Whether a message is a delta between the hub and a leaf. */
-const isSpokeDelta = (from, to, body) => isStarDelta(body) && (from === 0) !== (to === 0) && Math.max(from, to) < SERVICE;
+/**
+ * Whether a message is a delta between the hub and a leaf.
+ * @type {(from: number, to: number, body: any) => boolean}
+ */
+const isSpokeDelta = (from, to, body) =>
+  isStarDelta(body) && (from === 0) !== (to === 0) && Math.max(from, to) < SERVICE;
 
 /** @type {(link: Link, at: number) => Link} As in `add_value`. */
-const afterQueueing = (link, at) => ({...link, length: link.length + 1, unsentSince: link.unsentSince ?? at});
+const afterQueueing = (link, at) => ({
+  ...link,
+  length: link.length + 1,
+  unsentSince: link.unsentSince ?? at,
+});
 
 /** @type {(link: Link, at: number, delta: Delta) => Link} As in `handle_delta`. */
 const afterReceiving = (link, at, {offset, values, ack}) => {
@@ -47,13 +60,23 @@ const afterReceiving = (link, at, {offset, values, ack}) => {
 };
 
 /** @type {(link: Link, at: number) => Link} As in `end_turn`. */
-const afterSending = (link, at) =>
-  ({...link, sent: link.length, unsentSince: undefined, unackedSince: link.acked < link.length ? at : undefined, owedSince: undefined});
+const afterSending = (link, at) => ({
+  ...link,
+  sent: link.length,
+  unsentSince: undefined,
+  unackedSince: link.acked < link.length ? at : undefined,
+  owedSince: undefined,
+});
 
 /** @type {(link: Link) => Delta} What the star would send in this state. */
-const nextDelta = ({values, length, acked, received}) => ({offset: acked, values: values.slice(acked, length), ack: received});
+const nextDelta = ({values, length, acked, received}) => ({
+  offset: acked,
+  values: values.slice(acked, length),
+  ack: received,
+});
 /** @type {(delta: Delta) => string} */
-const describeDelta = ({offset, values, ack}) => `${asText(values)} at offset ${offset}, ack ${ack}`;
+const describeDelta = ({offset, values, ack}) =>
+  `${asText(values)} at offset ${offset}, ack ${ack}`;
 
 /** Replays a recording, up to the first message that the star would not have sent. */
 class Streams {
@@ -61,11 +84,17 @@ class Streams {
   changes = allNodes().map(() => allNodes().map(() => []));
   /** @type {{at: number, reason: string} | undefined} */
   contradiction;
-  /** @type {{phase: 'down' | 'starting' | 'up', values: Set<number>, firstSend?: Cause}[]} `firstSend` began its latest turn. */
+  /**
+   * `firstSend` began its latest turn.
+   * @type {{phase: 'down' | 'starting' | 'up', values: Set<number>, firstSend?: Cause}[]}
+   */
   nodes = allNodes().map(() => ({phase: 'up', values: new Set()}));
   /** @type {Map<number, Transit>} */
   transits = new Map();
-  /** @type {Set<Broadcast>} The requests that their node has yet to read, usually because it is down. */
+  /**
+   * The requests that their node has yet to read, usually because it is down.
+   * @type {Set<Broadcast>}
+   */
   unread = new Set();
   /** A simulated star reads an input at the instant of its arrival. */
   readTime = DATA.program === 'star' ? 0 : READ_TIME;
@@ -73,11 +102,19 @@ class Streams {
   /** @param {any[]} lines The events of `messages.jsonl`, including any warm-up. */
   constructor(lines) {
     const replies = lines.filter(({message}) => message?.body.type === 'broadcast_ok');
-    this.replies = new Map(replies.map(reply => [`${reply.message.dest} ${asText(reply.message.body.in_reply_to)}`, reply]));
+    this.replies = new Map(
+      replies.map(reply => [
+        `${reply.message.dest} ${asText(reply.message.body.in_reply_to)}`,
+        reply,
+      ]),
+    );
     for (const node of allNodes()) this.clear({at: -Infinity, line: -1, key: ''}, node);
 
     for (const [line, event] of lines.entries()) {
-      this.handleEvent({at: timeOf(event), line, key: eventKey(event.event, messageIdOf(event))}, event);
+      this.handleEvent(
+        {at: timeOf(event), line, key: eventKey(event.event, messageIdOf(event))},
+        event,
+      );
       if (this.contradiction) break;
     }
   }
@@ -88,7 +125,8 @@ class Streams {
     if (event.event === 'send') this.handleMessage(cause, event);
     if (event.event === 'recv' && transit) this.receive(cause, transit);
     if (event.event === 'delay' && transit) transit.due += event.by / 1000;
-    if (event.event === 'duplicate' && transit) this.transits.set(-event.id, {...transit, due: transit.due + event.after / 1000});
+    if (event.event === 'duplicate' && transit)
+      this.transits.set(-event.id, {...transit, due: transit.due + event.after / 1000});
 
     if (event.event !== 'kill' && event.event !== 'start') return;
     for (const node of event.nodes) {
@@ -108,7 +146,11 @@ class Streams {
     const [from, to] = [indexOf(src), indexOf(dest)];
     if (from < 0) return this.handleRequest(cause, to, event.message);
     if (to < 0) return this.handleReply(cause, from, event);
-    if (!isSpokeDelta(from, to, body)) return this.contradict(cause, `${src} sent ${dest} ${asText(body)}, but the star sends only deltas, to or from n0`);
+    if (!isSpokeDelta(from, to, body))
+      return this.contradict(
+        cause,
+        `${src} sent ${dest} ${asText(body)}, but the star sends only deltas, to or from n0`,
+      );
 
     const delta = {offset: body.offset, values: body.values ?? [], ack: body.ack};
     this.transits.set(event.id, {from, to, delta, due: cause.at + story.latency});
@@ -116,20 +158,27 @@ class Streams {
     if (this.nodes[from].phase === 'up') this.send(cause, from, to, delta);
   }
 
-  /** Only the reply shows whether a node took a value, and when. @param {Cause} cause @param {number} node @param {any} message */
+  /**
+   * Only the reply shows whether a node took a value, and when.
+   * @param {Cause} cause
+   * @param {number} node
+   * @param {any} message
+   */
   handleRequest(cause, node, {src, body}) {
     const reply = this.replies.get(`${src} ${asText(body.msg_id)}`);
     if (body.type !== 'broadcast' || !reply || !this.nodes[node]) return;
 
     const {phase} = this.nodes[node];
-    const isPrompt = phase === 'starting' || (phase === 'up' && timeOf(reply) - cause.at <= this.readTime);
+    const isPrompt =
+      phase === 'starting' || (phase === 'up' && timeOf(reply) - cause.at <= this.readTime);
     if (isPrompt) this.addValue(cause, node, body.message);
     else this.unread.add({node, value: body.message, at: cause.at, reply});
   }
 
   /** @param {Cause} cause @param {number} node @param {any} reply */
   handleReply(cause, node, reply) {
-    if (reply.message.body.type === 'init_ok' && this.nodes[node]?.phase === 'starting') this.nodes[node].phase = 'up';
+    if (reply.message.body.type === 'init_ok' && this.nodes[node]?.phase === 'starting')
+      this.nodes[node].phase = 'up';
     this.readRequests(cause, request => request.reply === reply);
   }
 
@@ -137,7 +186,8 @@ class Streams {
   readRequests(cause, isRead) {
     for (const request of [...this.unread].filter(isRead)) {
       this.unread.delete(request);
-      if (this.nodes[request.node].phase === 'up') this.addValue(cause, request.node, request.value);
+      if (this.nodes[request.node].phase === 'up')
+        this.addValue(cause, request.node, request.value);
     }
   }
 
@@ -166,7 +216,12 @@ class Streams {
     return changes[changes.length - 1].link;
   }
 
-  /** @param {Cause} cause @param {number} node @param {number} peer @param {(link: Link) => Link} input */
+  /**
+   * @param {Cause} cause
+   * @param {number} node
+   * @param {number} peer
+   * @param {(link: Link) => Link} input
+   */
   addInput(cause, node, peer, input) {
     this.changes[node][peer].push({cause, input, link: input(this.latestLink(node, peer))});
   }
@@ -178,8 +233,12 @@ class Streams {
    */
   send(cause, from, to, delta) {
     const [node, changes] = [this.nodes[from], this.changes[from][to]];
-    const oldest = changes.findLastIndex(each => !each.input || cause.at - each.cause.at > this.readTime);
-    const fitting = changes.slice(oldest).filter(({link}) => JSON.stringify(nextDelta(link)) === JSON.stringify(delta));
+    const oldest = changes.findLastIndex(
+      each => !each.input || cause.at - each.cause.at > this.readTime,
+    );
+    const fitting = changes
+      .slice(oldest)
+      .filter(({link}) => JSON.stringify(nextDelta(link)) === JSON.stringify(delta));
 
     // Several fit if an input was a duplicate. A node writes all the deltas of a turn together.
     const firstSend = node.firstSend?.at === cause.at ? node.firstSend : cause;
@@ -187,7 +246,10 @@ class Streams {
     const before = fitting.findLast(each => each.cause.line < firstSend.line) ?? fitting.at(-1);
     if (!before) {
       const expected = describeDelta(nextDelta(this.latestLink(from, to)));
-      return this.contradict(cause, `n${from} sent n${to} ${describeDelta(delta)}, where the star would send ${expected}`);
+      return this.contradict(
+        cause,
+        `n${from} sent n${to} ${describeDelta(delta)}, where the star would send ${expected}`,
+      );
     }
 
     const crossed = changes.splice(changes.lastIndexOf(before) + 1);
@@ -202,22 +264,38 @@ class Streams {
   }
 }
 
-/** @type {(lines: any[]) => Streams | undefined} Another program counts as a port if its first message is the star's. */
+/**
+ * Another program counts as a port if its first message is the star's.
+ * @type {(lines: any[]) => Streams | undefined}
+ */
 const deriveStreams = lines => {
-  const first = lines.find(({message}) => message && indexOf(message.src) >= 0 && indexOf(message.dest) >= 0)?.message;
-  const isPort = run.workload === 'broadcast' && first && isSpokeDelta(indexOf(first.src), indexOf(first.dest), first.body);
+  const first = lines.find(
+    ({message}) => message && indexOf(message.src) >= 0 && indexOf(message.dest) >= 0,
+  )?.message;
+  const isPort =
+    run.workload === 'broadcast' &&
+    first &&
+    isSpokeDelta(indexOf(first.src), indexOf(first.dest), first.body);
   return DATA.program === 'star' || isPort ? new Streams(lines) : undefined;
 };
 
 /** @type {() => boolean} Whether the streams are known at the time on screen. */
 const hasStreams = () => isStar() && t < (run.streams?.contradiction?.at ?? Infinity);
 
-/** @type {(node: number, peer: number, before?: string) => Link} A node's side of a link at the step on screen, or `before` the event with that key. */
+/**
+ * A node's side of a link at the step on screen, or `before` the event with that key.
+ * @type {(node: number, peer: number, before?: string) => Link}
+ */
 const findLink = (node, peer, before) => {
   const changes = run.streams?.changes[node][peer] ?? [];
-  const next = changes.findIndex(({cause}) => cause.key === before || !hasHappened(cause.at, cause.key));
+  const next = changes.findIndex(
+    ({cause}) => cause.key === before || !hasHappened(cause.at, cause.key),
+  );
   return changes.at(next < 0 ? -1 : next - 1)?.link ?? newLink();
 };
 
 /** @type {(node: number) => number[]} The values that a node has yet to send to some neighbour. */
-const findUnsent = node => neighboursOf(node).map(peer => findLink(node, peer)).flatMap(({values, sent, length}) => values.slice(sent, length));
+const findUnsent = node =>
+  neighboursOf(node)
+    .map(peer => findLink(node, peer))
+    .flatMap(({values, sent, length}) => values.slice(sent, length));

@@ -1,51 +1,104 @@
 // The table "Who has what".
 
 /** @type {(item: string | number, label?: string) => HTMLElement} */
-const whyButton = (item, label = 'why?') => html('button', {class: 'text', 'data-why': item}, label);
+const whyButton = (item, label = 'why?') =>
+  html('button', {class: 'text', 'data-why': item}, label);
 /** @type {(text: string, isMarked?: boolean) => HTMLElement} */
 const cell = (text, isMarked) => html('td', isMarked ? {class: 'has'} : {}, text);
 /** @type {(name: (Node | string)[], cells: HTMLElement[], result: Node | string) => HTMLElement} */
-const tableRow = (name, cells, result) => html('tr', {}, html('th', {}, ...name), ...cells, html('td', {class: 'result'}, result));
+const tableRow = (name, cells, result) =>
+  html('tr', {}, html('th', {}, ...name), ...cells, html('td', {class: 'result'}, result));
 /** @type {(at: number) => boolean} Whether what was sent then has had its time to spread. */
 const isOverdue = at => t - at > 3 * run.latency || (!DATA.isLive && t >= run.end);
 
 /** The sum of the increments that have been acknowledged so far. */
-const expectedSum = () => run.requests.filter(each => each.confirmed <= t).reduce((sum, each) => sum + each.delta, 0);
+const expectedSum = () =>
+  run.requests.filter(each => each.confirmed <= t).reduce((sum, each) => sum + each.delta, 0);
 
 /** @type {(given: ClientRequest[]) => HTMLElement[]} */
 const sumRow = given => {
   const sum = expectedSum();
-  const sums = allNodes().map(node => (isDownAt(node, t) ? '\u2013' : valuesAt(node, t).values[0] ?? (run.isInferred ? '?' : 0)));
+  const sums = allNodes().map(node =>
+    isDownAt(node, t) ? '\u2013' : (valuesAt(node, t).values[0] ?? (run.isInferred ? '?' : 0)),
+  );
   const wrong = sums.findIndex(each => typeof each === 'number' && each !== sum);
   const last = given.findLast(each => each.kind === 'add' && each.confirmed <= t);
-  const result = wrong < 0 ? (sums.includes(sum) && !sums.includes('?') ? 'all' : '') : last && isOverdue(last.t) ? whyButton(`n${wrong}`) : '';
-  return [tableRow([`sum ${sum}`], sums.map(each => cell(String(each), each === sum)), result)];
+  const result =
+    wrong < 0
+      ? sums.includes(sum) && !sums.includes('?')
+        ? 'all'
+        : ''
+      : last && isOverdue(last.t)
+        ? whyButton(`n${wrong}`)
+        : '';
+  return [
+    tableRow(
+      [`sum ${sum}`],
+      sums.map(each => cell(String(each), each === sum)),
+      result,
+    ),
+  ];
 };
 
 /** @type {(given: ClientRequest[]) => HTMLElement[]} */
-const txnRows = given => given.map(({node, txn, confirmed}, index) =>
-  tableRow([`T${index}`], [cell(`n${node}`), cell(describeTxn(txn, confirmed <= t) + (confirmed <= t ? '' : ' (no reply)'))], whyButton(`T${index}`)));
+const txnRows = given =>
+  given.map(({node, txn, confirmed}, index) =>
+    tableRow(
+      [`T${index}`],
+      [
+        cell(`n${node}`),
+        cell(describeTxn(txn, confirmed <= t) + (confirmed <= t ? '' : ' (no reply)')),
+      ],
+      whyButton(`T${index}`),
+    ),
+  );
 
-/** @type {(node: number, value: number) => number | undefined} When a node first had a value, if it has by now. */
-const firstHad = (node, value) => run.values[node].find(each => each.t <= t && each.values.includes(value))?.t;
+/**
+ * When a node first had a value, if it has by now.
+ * @type {(node: number, value: number) => number | undefined}
+ */
+const firstHad = (node, value) =>
+  run.values[node].find(each => each.t <= t && each.values.includes(value))?.t;
 
 /** @type {(given: ClientRequest[]) => HTMLElement[]} */
-const valueRows = given => given.filter(isValueRequest).slice(-8).map(({t: at, value, kind, offset, confirmed}) => {
-  // A node that is down neither has a value nor is missing it.
-  const has = allNodes().map(node => (isDownAt(node, t) ? null : valuesAt(node, t).values.includes(value)));
-  const last = Math.max(...allNodes().filter(node => has[node]).map(node => firstHad(node, value) ?? at));
-  const item = kind === 'send' ? `0/${value}` : value;
-  const result = has.includes(true) && !has.includes(false) ? whyButton(item, `all, ${Math.round(last - at)} ms`) : isOverdue(at) ? whyButton(item) : '';
-  const cells = has.map(each => (each === null ? cell('\u2013') : cell(each ? '\u25cf' : '\u25cb', each)));
-  const slot = offset !== undefined && confirmed <= t ? [' ', html('small', {}, `offset ${offset}`)] : [];
-  return tableRow([String(value), ...slot], cells, result);
-});
+const valueRows = given =>
+  given
+    .filter(isValueRequest)
+    .slice(-8)
+    .map(({t: at, value, kind, offset, confirmed}) => {
+      // A node that is down neither has a value nor is missing it.
+      const has = allNodes().map(node =>
+        isDownAt(node, t) ? null : valuesAt(node, t).values.includes(value),
+      );
+      const last = Math.max(
+        ...allNodes()
+          .filter(node => has[node])
+          .map(node => firstHad(node, value) ?? at),
+      );
+      const item = kind === 'send' ? `0/${value}` : value;
+      const result =
+        has.includes(true) && !has.includes(false)
+          ? whyButton(item, `all, ${Math.round(last - at)} ms`)
+          : isOverdue(at)
+            ? whyButton(item)
+            : '';
+      const cells = has.map(each =>
+        each === null ? cell('\u2013') : cell(each ? '\u25cf' : '\u25cb', each),
+      );
+      const slot =
+        offset !== undefined && confirmed <= t ? [' ', html('small', {}, `offset ${offset}`)] : [];
+      return tableRow([String(value), ...slot], cells, result);
+    });
 
 const drawTable = () => {
   const given = run.requests.filter(each => each.t <= t);
   const rows = isTxn() ? txnRows(given).slice(-8) : isCounter() ? sumRow(given) : valueRows(given);
-  const head = isTxn() ? [] : [html('tr', {}, cell(''), ...allNodes().map(node => html('th', {}, `n${node}`)), cell(''))];
-  const table = given.length ? html('table', {}, ...head, ...rows) : html('span', {class: 'soft small'}, 'Nothing yet.');
+  const head = isTxn()
+    ? []
+    : [html('tr', {}, cell(''), ...allNodes().map(node => html('th', {}, `n${node}`)), cell(''))];
+  const table = given.length
+    ? html('table', {}, ...head, ...rows)
+    : html('span', {class: 'soft small'}, 'Nothing yet.');
   // A button that is replaced between press and release gets no click.
   if (!table.isEqualNode($('values').firstChild)) $('values').replaceChildren(table);
   $('polled').hidden = run.isInferred || isTxn();

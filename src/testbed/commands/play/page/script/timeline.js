@@ -9,7 +9,11 @@ const MIN_SPAN = 4000;
 /** The timeline's first moment, its duration, and the width that this takes. */
 const timeWindow = () => {
   const span = Math.max(MIN_SPAN, 14 * run.latency);
-  return {start: Math.max(0, t - span * 0.75), span, width: Math.max(100, $('lanes').clientWidth - GUTTER - 12)};
+  return {
+    start: Math.max(0, t - span * 0.75),
+    span,
+    width: Math.max(100, $('lanes').clientWidth - GUTTER - 12),
+  };
 };
 
 const drawTimeline = () => {
@@ -23,21 +27,30 @@ const drawTimeline = () => {
   const y = node => 2 + gap * (Math.min(node, run.nodes) + 0.5);
   /** @type {(kind: string, d: string) => SVGElement} */
   const path = (kind, d) => draw('path', {class: kind, d});
-  const parts = lanes.map(node => path(isDownAt(node, t) ? 'lane down' : 'lane', `M${GUTTER} ${y(node)}H${right}`));
+  const parts = lanes.map(node =>
+    path(isDownAt(node, t) ? 'lane down' : 'lane', `M${GUTTER} ${y(node)}H${right}`),
+  );
 
-  const visible = run.messages.filter(each => each.sent <= t && dueOf(each) >= start).slice(-MAX_LINES);
+  const visible = run.messages
+    .filter(each => each.sent <= t && dueOf(each) >= start)
+    .slice(-MAX_LINES);
   for (const message of visible) {
     const {from, to, sent, end, fate} = message;
-    const duration = Math.max(1, Math.min(fate === 'arrived' ? end : Infinity, dueOf(message)) - sent);
+    const duration = Math.max(
+      1,
+      Math.min(fate === 'arrived' ? end : Infinity, dueOf(message)) - sent,
+    );
     const share = Math.min(1, (t - sent) / duration);
     const tip = `${x(sent + duration * share)} ${y(from) + (y(to) - y(from)) * share}`;
     const isLost = isDropped(message) && end <= t;
     parts.push(path(isLost ? 'lost dashed' : colourOf(message), `M${x(sent)} ${y(from)}L${tip}`));
     // The cross is on the lane of the node that missed the message.
     if (isLost && share === 1) parts.push(path('lost cross', `M${tip}m-4 -4l8 8m0 -8l-8 8`));
-    if (tagOf(message) && share === 1 && gap >= 18) parts.push(draw('text', {class: 'tag', x: x(sent + duration) + 6, y: y(to)}, tagOf(message)));
+    if (tagOf(message) && share === 1 && gap >= 18)
+      parts.push(draw('text', {class: 'tag', x: x(sent + duration) + 6, y: y(to)}, tagOf(message)));
   }
-  for (const {t: at, node} of run.requests) if (at >= start && at <= t) parts.push(draw('circle', {r: 4.5, cx: x(at), cy: y(node)}));
+  for (const {t: at, node} of run.requests)
+    if (at >= start && at <= t) parts.push(draw('circle', {r: 4.5, cx: x(at), cy: y(node)}));
   parts.push(path('now', `M${x(t)} 0V${bottom}`));
 
   // The names cover the messages that were sent before the window.
@@ -49,7 +62,14 @@ const drawTimeline = () => {
   const power = 10 ** Math.floor(Math.log10(least));
   const step = power * ([1, 2, 5].find(factor => factor * power >= least) ?? 10);
   for (let at = Math.ceil(start / step) * step; x(at) < right - 18; at += step)
-    parts.unshift(path('lane', `M${x(at)} 0V${bottom + 3}`), draw('text', {class: 'tick', x: x(at), y: bottom + 12}, `${Number((at / 1000).toFixed(3))} s`));
+    parts.unshift(
+      path('lane', `M${x(at)} 0V${bottom + 3}`),
+      draw(
+        'text',
+        {class: 'tick', x: x(at), y: bottom + 12},
+        `${Number((at / 1000).toFixed(3))} s`,
+      ),
+    );
   $('lanes').style.height = `${bottom + 22}px`;
   $('lanes').replaceChildren(...parts);
 };

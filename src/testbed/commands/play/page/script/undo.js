@@ -13,12 +13,15 @@ let versions = [story.text];
 /** @type {Discard[]} Those since the story was opened or edited by hand. */
 let discards = [];
 
-/** @type {(depth: number) => Promise<void>} Keeps only this many versions. If that restores events, it returns to where they were left. */
+/**
+ * Keeps only this many versions. If that restores events, it returns to where they were left.
+ * @type {(depth: number) => Promise<void>}
+ */
 const revert = async depth => {
   const restored = discards.find(each => each.depth >= depth);
   discards = discards.filter(each => each.depth < depth);
   versions = versions.slice(0, depth);
-  if (!await submit(versions[depth - 1]) || !restored || DATA.isLive) return;
+  if (!(await submit(versions[depth - 1])) || !restored || DATA.isLive) return;
 
   goTo(restored.t);
   ({shownEvent} = restored);
@@ -26,7 +29,7 @@ const revert = async depth => {
 
 /** Takes back the last change, once it is done. An edit that the server rejected counts as one. */
 const undo = async () => {
-  for (let pending; pending !== changes;) await (pending = changes);
+  for (let pending; pending !== changes; ) await (pending = changes);
   const depth = versions.length - Number(editor.value === versions.at(-1));
   if (depth > 0) await revert(depth);
 };
@@ -35,6 +38,9 @@ const undo = async () => {
 const drawDiscard = () => {
   const last = discards.at(-1);
   $('discard').hidden = !last;
-  setText($('discarded'), last ? `Your action discarded ${plural(last.count, 'later event')}.` : '');
+  setText(
+    $('discarded'),
+    last ? `Your action discarded ${plural(last.count, 'later event')}.` : '',
+  );
   $('restore').onclick = () => last && revert(last.depth);
 };

@@ -1,28 +1,41 @@
 // Answers "why?" for the time on screen, and shows a message's wire format.
 
-/** @type {(messages: Message[], node: number, what: string) => string} What became of the attempts to reach a node. */
+/**
+ * What became of the attempts to reach a node.
+ * @type {(messages: Message[], node: number, what: string) => string}
+ */
 const describeAttempts = (messages, node, what) => {
   const last = messages.at(-1);
   if (!last) return `No node has sent ${what} to n${node} yet.`;
   const senders = [...new Set(messages.map(each => nameOf(each.from)))];
-  const count = messages.length === 1 ? 'once, at' : `${messages.length} times so far, most recently at`;
+  const count =
+    messages.length === 1 ? 'once, at' : `${messages.length} times so far, most recently at`;
   const dropped = messages.filter(each => isDropped(each) && each.end <= t).length;
   let fate = isDownAt(node, t) ? `is queued until n${node} restarts` : 'is still in flight';
-  if (last.end <= t) fate = isDropped(last) ? `did not arrive: ${describeDropReason(last)}` : `arrived at ${seconds(last.end)}`;
+  if (last.end <= t)
+    fate = isDropped(last)
+      ? `did not arrive: ${describeDropReason(last)}`
+      : `arrived at ${seconds(last.end)}`;
   const earlier = dropped - Number(isDropped(last) && last.end <= t);
-  return `${listOf(senders)} sent ${what} to n${node} ${count} ${seconds(last.sent)}. That message ${fate}.`
-    + (earlier ? ` ${plural(earlier, 'earlier one')} ${earlier === 1 ? 'was' : 'were'} dropped.` : '');
+  return (
+    `${listOf(senders)} sent ${what} to n${node} ${count} ${seconds(last.sent)}. That message ${fate}.` +
+    (earlier ? ` ${plural(earlier, 'earlier one')} ${earlier === 1 ? 'was' : 'were'} dropped.` : '')
+  );
 };
 
 /** The faults that keep values from spreading at the time on screen, each as a sentence. */
-const describeFaults = () => allNodes().flatMap(node => {
-  const name = node === 0 && hasHub() ? 'The hub, n0,' : `n${node}`;
-  if (isDownAt(node, t)) return [`${name} has been down since ${seconds(lastKill(node, t))}.`];
-  return isCutOff(node, t) ? [`${name} is cut off.`] : [];
-}).slice(0, 4);
+const describeFaults = () =>
+  allNodes()
+    .flatMap(node => {
+      const name = node === 0 && hasHub() ? 'The hub, n0,' : `n${node}`;
+      if (isDownAt(node, t)) return [`${name} has been down since ${seconds(lastKill(node, t))}.`];
+      return isCutOff(node, t) ? [`${name} is cut off.`] : [];
+    })
+    .slice(0, 4);
 
 /** @type {(value: number) => number[]} The running nodes that do not have a value. */
-const findMissing = value => allNodes().filter(node => !isDownAt(node, t) && !valuesAt(node, t).values.includes(value));
+const findMissing = value =>
+  allNodes().filter(node => !isDownAt(node, t) && !valuesAt(node, t).values.includes(value));
 
 /** @type {(value: number) => string} */
 const explainValue = value => {
@@ -31,35 +44,59 @@ const explainValue = value => {
     const running = allNodes().filter(node => !isDownAt(node, t));
     const times = running.map(node => firstHad(node, value) ?? 0);
     const last = Math.max(...times);
-    return running.length ? `Every running node has ${value}. It reached n${running[times.indexOf(last)]} last, at ${seconds(last)}.` : 'All nodes are down.';
+    return running.length
+      ? `Every running node has ${value}. It reached n${running[times.indexOf(last)]} last, at ${seconds(last)}.`
+      : 'All nodes are down.';
   }
   const [reasons, unsent] = /** @type {string[][]} */ ([[], []]);
   for (const node of missing) {
     const killed = lastKill(node, t);
     const wasLost = (firstHad(node, value) ?? Infinity) <= killed;
-    const attempts = sentMessages().filter(each => each.to === node && each.sent <= t && each.payload.includes(value) && (!wasLost || each.end > killed));
+    const attempts = sentMessages().filter(
+      each =>
+        each.to === node &&
+        each.sent <= t &&
+        each.payload.includes(value) &&
+        (!wasLost || each.end > killed),
+    );
     if (wasLost) reasons.push(`n${node} lost it when it was killed at ${seconds(killed)}.`);
     if (attempts.length) reasons.push(describeAttempts(attempts, node, 'it'));
     else if (!wasLost) unsent.push(`n${node}`);
   }
   reasons.splice(4);
   if (unsent.length) reasons.push(`No message has carried it to ${listOf(unsent)} yet.`);
-  const holders = findNodeStates().flatMap(({batch}, node) => (batch.includes(value) ? [`n${node} is holding it for its next batch.`] : []));
-  return [`${value} is missing from ${listOf(missing.map(nameOf))}.`, ...describeFaults(), ...reasons, ...holders].join(' ');
+  const holders = findNodeStates().flatMap(({batch}, node) =>
+    batch.includes(value) ? [`n${node} is holding it for its next batch.`] : [],
+  );
+  return [
+    `${value} is missing from ${listOf(missing.map(nameOf))}.`,
+    ...describeFaults(),
+    ...reasons,
+    ...holders,
+  ].join(' ');
 };
 
 /** @type {(node: number) => string} */
 const explainSum = node => {
   const since = run.requests.findLast(each => each.kind === 'add' && each.confirmed <= t)?.t ?? 0;
-  const attempts = sentMessages().filter(each => each.to === node && each.sent >= since && each.sent <= t && each.payload.length);
+  const attempts = sentMessages().filter(
+    each => each.to === node && each.sent >= since && each.sent <= t && each.payload.length,
+  );
   const killed = lastKill(node, t) < 0 ? '' : ` It was killed at ${seconds(lastKill(node, t))}.`;
-  return [`n${node} has ${valuesAt(node, t).values[0] ?? 0} instead of ${expectedSum()}.${killed}`, ...describeFaults(),
-    `The last increment was at ${seconds(since)}.`, describeAttempts(attempts, node, 'an update')].join(' ');
+  return [
+    `n${node} has ${valuesAt(node, t).values[0] ?? 0} instead of ${expectedSum()}.${killed}`,
+    ...describeFaults(),
+    `The last increment was at ${seconds(since)}.`,
+    describeAttempts(attempts, node, 'an update'),
+  ].join(' ');
 };
 
 /** @type {(request: ClientRequest) => string} */
-const explainTxn = ({node, t: at, txn, confirmed}) => `A client sent it to n${node} at ${seconds(at)}. `
-  + (confirmed <= t ? `n${node} replied at ${seconds(confirmed)}: ${describeTxn(txn, true)}.` : `n${node} has not replied yet.`);
+const explainTxn = ({node, t: at, txn, confirmed}) =>
+  `A client sent it to n${node} at ${seconds(at)}. ` +
+  (confirmed <= t
+    ? `n${node} replied at ${seconds(confirmed)}: ${describeTxn(txn, true)}.`
+    : `n${node} has not replied yet.`);
 
 /**
  * The server explains how a run turned out. That answers the question only if the page shows the
@@ -68,15 +105,24 @@ const explainTxn = ({node, t: at, txn, confirmed}) => `A client sent it to n${no
  */
 const explain = async item => {
   const number = toInteger(item.replace(/^(n|T|0\/)/, ''));
-  const soFar = isTxn() ? explainTxn(run.requests[number]) : isCounter() ? explainSum(number) : explainValue(number);
+  const soFar = isTxn()
+    ? explainTxn(run.requests[number])
+    : isCounter()
+      ? explainSum(number)
+      : explainValue(number);
   const missing = isTxn() ? [] : isCounter() ? [number] : findMissing(number);
   /** @type {(node: number) => boolean} */
-  const isPending = node => isHubcast || hasCutLink(node, t) || run.messages.some(each => each.to === node && each.payload.length && each.end > t);
+  const isPending = node =>
+    isHubcast ||
+    hasCutLink(node, t) ||
+    run.messages.some(each => each.to === node && each.payload.length && each.end > t);
   if ((t < run.end && !isFollowing) || missing.some(isPending)) return soFar;
   const faults = missing.length ? describeFaults() : [];
   /** @type {string | undefined} */
   const text = DATA.whys ? DATA.whys[item] : (await ask(`why/${item}`)).text;
-  return text?.replace(/\.?(?=\n\n|$)/, end => (faults.length ? `. ${faults.join(' ')}` : end)) ?? soFar;
+  return (
+    text?.replace(/\.?(?=\n\n|$)/, end => (faults.length ? `. ${faults.join(' ')}` : end)) ?? soFar
+  );
 };
 
 /** Counts what the details have shown, so that a slow answer cannot replace a newer one. */
@@ -91,15 +137,29 @@ const showDetails = (title, text, message) => {
   detailsShown++;
   setText($('subject'), title);
   setText($('answer'), text);
-  setText($('wire'), message ? toJson({src: nameOf(message.from), dest: nameOf(message.to), body: message.body}, 1).replace(/\n */g, ' ') : '');
+  setText(
+    $('wire'),
+    message
+      ? toJson(
+          {src: nameOf(message.from), dest: nameOf(message.to), body: message.body},
+          1,
+        ).replace(/\n */g, ' ')
+      : '',
+  );
   $('mishaps').hidden = !message || !canDisturb(message) || message.sent > t || message.end <= t;
-  for (const [id, action] of Object.entries({drop, delay, duplicate})) $(id).onclick = () => message && action(message);
+  for (const [id, action] of Object.entries({drop, delay, duplicate}))
+    $(id).onclick = () => message && action(message);
   $('details').hidden = false;
   $('details').scrollIntoView({block: 'nearest'});
 };
 
 /** @type {(message: Message) => void} */
-const inspect = message => showDetails(`Message sent at ${seconds(message.sent)}`, describeSending(message) + describeMishap(message), message);
+const inspect = message =>
+  showDetails(
+    `Message sent at ${seconds(message.sent)}`,
+    describeSending(message) + describeMishap(message),
+    message,
+  );
 
 /** @type {(item: string) => Promise<void>} */
 const showWhy = async item => {

@@ -6,7 +6,7 @@ const clip = (text, length) => (text.length > length ? `${text.slice(0, length -
  * Any field of a node's message can hold any JSON, so it must pass through here to be shown.
  * @type {(value: unknown) => string}
  */
-const asText = value => clip(typeof value === 'string' ? value : toJson(value) ?? 'nothing', 200);
+const asText = value => clip(typeof value === 'string' ? value : (toJson(value) ?? 'nothing'), 200);
 /** @type {(value: unknown) => value is any[][]} */
 const isListOfLists = value => Array.isArray(value) && value.every(Array.isArray);
 
@@ -19,7 +19,8 @@ const articleFor = word => (/^(?!eu|one|uni|us[ae]|uu)[aeiou]/i.test(word) ? 'an
 /** @type {(items: unknown[]) => string} */
 const listOf = items => new Intl.ListFormat('en-GB').format(items.map(String));
 /** @type {(items: unknown[]) => string} */
-const abbreviate = items => (items.length > 4 ? `${items.slice(0, 3).join(' ')} +${items.length - 3}` : items.join(' '));
+const abbreviate = items =>
+  items.length > 4 ? `${items.slice(0, 3).join(' ')} +${items.length - 3}` : items.join(' ');
 
 /**
  * What a message of any protocol carries: values, counter totals, writes or log entries.
@@ -31,15 +32,24 @@ const payloadOf = body => {
     const found = [...toJson(body).matchAll(/"msg":(-?\d+)/g)].map(match => toInteger(match[1]));
     if (found.length || isHubcast) return [...new Set(found)];
   }
-  const known = ['values', 'message', 'messages', 'msg', 'value', 'delta', 'items'].map(name => body[name]).find(each => each !== undefined);
+  const known = ['values', 'message', 'messages', 'msg', 'value', 'delta', 'items']
+    .map(name => body[name])
+    .find(each => each !== undefined);
   let list = [known ?? []].flat();
-  if (isHubcast && isCounter()) list = list.map(([node, , plus, minus]) => `n${node}=${plus - minus}`);
-  else if (isHubcast && isTxn()) list = list.flatMap(each => each[3] ?? []).map(([key, value]) => `${key}=${value}`);
+  if (isHubcast && isCounter())
+    list = list.map(([node, , plus, minus]) => `n${node}=${plus - minus}`);
+  else if (isHubcast && isTxn())
+    list = list.flatMap(each => each[3] ?? []).map(([key, value]) => `${key}=${value}`);
   list = list.flat(2).filter(each => typeof each !== 'object');
   // A node may send its whole state in one field, such as a total for each node.
-  const fields = Object.entries(body).filter(([name]) => !['type', 'msg_id', 'in_reply_to'].includes(name));
+  const fields = Object.entries(body).filter(
+    ([name]) => !['type', 'msg_id', 'in_reply_to'].includes(name),
+  );
   if (list.length || fields.length !== 1 || typeof fields[0][1] !== 'object') return list;
-  return JSON.stringify(fields[0][1]).replace(/["{}[\]]/g, '').split(',').filter(Boolean);
+  return JSON.stringify(fields[0][1])
+    .replace(/["{}[\]]/g, '')
+    .split(',')
+    .filter(Boolean);
 };
 
 /**
@@ -51,16 +61,26 @@ const describeLogItem = item => {
   const values = entries => listOf(entries.map(entry => entry.msg ?? '(a node joining)'));
   if (item.hello !== undefined) return ['hello', 'a greeting'];
   if (item.entry) return ['offset', `the offset assigned to ${item.msg}`];
-  if (item.append?.entries.length) return ['append', `the log ${item.append.entries.length > 1 ? 'entries' : 'entry'} ${values(item.append.entries)}`];
+  if (item.append?.entries.length)
+    return [
+      'append',
+      `the log ${item.append.entries.length > 1 ? 'entries' : 'entry'} ${values(item.append.entries)}`,
+    ];
   if (item.append) return ['commit', `commit point ${item.commit}`];
   if (item.vote) return ['vote', `a vote in term ${item.term}`];
-  if (item.propose || item.commands?.length) return ['command', `an append request for ${values(item.commands ?? [item.propose])}`];
+  if (item.propose || item.commands?.length)
+    return ['command', `an append request for ${values(item.commands ?? [item.propose])}`];
   if (item.ack !== undefined) return ['ack', `an ack for ${plural(item.ack, 'log slot')}`];
-  return item.term === undefined ? ['offset', 'a committed offset'] : ['vote?', `a vote request for term ${item.term}`];
+  return item.term === undefined
+    ? ['offset', 'a committed offset']
+    : ['vote?', `a vote request for term ${item.term}`];
 };
 
 /** @type {(items: unknown[], noun: string) => string} Names a few items, and counts many. */
-const describeItems = (items, noun) => (items.length > 6 ? plural(items.length, noun) : `the ${noun}${items.length > 1 ? 's' : ''} ${listOf(items)}`);
+const describeItems = (items, noun) =>
+  items.length > 6
+    ? plural(items.length, noun)
+    : `the ${noun}${items.length > 1 ? 's' : ''} ${listOf(items)}`;
 
 /**
  * The label of a message's pill, and the noun phrase for it in a sentence.
@@ -68,16 +88,31 @@ const describeItems = (items, noun) => (items.length > 6 ? plural(items.length, 
  */
 const describeBody = (body, payload) => {
   const [short, type] = [asText(abbreviate(payload)), asText(body.type)];
-  if (isStarDelta(body)) return body.values?.length ? [short || 'delta', `a delta with ${describeItems(payload.length ? payload : body.values.map(asText), 'value')}`] : ['ack', 'an ack'];
+  if (isStarDelta(body))
+    return body.values?.length
+      ? [
+          short || 'delta',
+          `a delta with ${describeItems(payload.length ? payload : body.values.map(asText), 'value')}`,
+        ]
+      : ['ack', 'an ack'];
   const message = `${articleFor(type)} \u201c${type}\u201d message`;
   if (!isHubcast) return payload.length ? [short, `${short} in ${message}`] : [type, message];
   if (body.type === 'sync') return ['digest', 'a digest'];
   if (run.workload === 'kafka' && body.values?.length) {
     const items = /** @type {any[]} */ (body.values).map(describeLogItem);
-    return [short || items[items.length - 1][0], listOf([...new Set(items.map(([, phrase]) => phrase))])];
+    return [
+      short || items[items.length - 1][0],
+      listOf([...new Set(items.map(([, phrase]) => phrase))]),
+    ];
   }
-  if (!payload.length) return body.missing ? ['gap!', 'a report of a gap'] : body.probe ? ['probe', 'a probe'] : ['ack', 'an ack'];
-  if (isCounter()) return [short, listOf(payload.map(each => String(each).replace(/=(.*)/, "'s total of $1")))];
+  if (!payload.length)
+    return body.missing
+      ? ['gap!', 'a report of a gap']
+      : body.probe
+        ? ['probe', 'a probe']
+        : ['ack', 'an ack'];
+  if (isCounter())
+    return [short, listOf(payload.map(each => String(each).replace(/=(.*)/, "'s total of $1")))];
   return [short, describeItems(payload, isTxn() ? 'write' : 'value')];
 };
 
@@ -87,47 +122,79 @@ const describeBody = (body, payload) => {
  */
 const describeNumbers = ({type, offset, ack}, payload) => {
   if (run.workload !== 'broadcast' || (isHubcast && type === 'sync')) return '';
-  const acked = Array.isArray(ack) ? abbreviate(ack.map(asText)) : Number.isInteger(ack) ? String(ack) : '';
-  return [payload.length && Number.isInteger(offset) && `offset ${offset}`, acked && `ack ${acked}`].filter(Boolean).join(', ');
+  const acked = Array.isArray(ack)
+    ? abbreviate(ack.map(asText))
+    : Number.isInteger(ack)
+      ? String(ack)
+      : '';
+  return [payload.length && Number.isInteger(offset) && `offset ${offset}`, acked && `ack ${acked}`]
+    .filter(Boolean)
+    .join(', ');
 };
 
 /** @type {(sentence: string, message: Message) => string} */
-const withNumbers = (sentence, {numbers, body}) => (numbers ? `${sentence}: ${numbers}${describeExtras(body)}` : sentence);
+const withNumbers = (sentence, {numbers, body}) =>
+  numbers ? `${sentence}: ${numbers}${describeExtras(body)}` : sentence;
 
 /** @type {(body: any) => string} The fields that a learner has added to the star's delta. */
-const describeExtras = body => Object.entries(isStarDelta(body) ? body : {})
-  .filter(([name]) => !['type', 'offset', 'values', 'ack'].includes(name))
-  .map(([name, value]) => `, ${asText(name)}=${asText(value)}`).join('');
+const describeExtras = body =>
+  Object.entries(isStarDelta(body) ? body : {})
+    .filter(([name]) => !['type', 'offset', 'values', 'ack'].includes(name))
+    .map(([name, value]) => `, ${asText(name)}=${asText(value)}`)
+    .join('');
 
 /** @type {(message: Message) => string} */
 const describeSending = message => {
   const {from, to, phrase, original, sent} = message;
-  const sentence = withNumbers(`${nameOf(from)} ${original ? 'retransmits' : 'sends'} ${phrase} to ${nameOf(to)}`, message);
+  const sentence = withNumbers(
+    `${nameOf(from)} ${original ? 'retransmits' : 'sends'} ${phrase} to ${nameOf(to)}`,
+    message,
+  );
   if (!original || !isPremature(message)) return sentence;
   return `${sentence}${message.numbers && ','} after ${Math.round(sent - original.sent)} ms, before a reply could arrive: a round trip takes ${2 * run.latency} ms here`;
 };
-/** @type {(message: Message) => string} What the story does to a message, to follow the sentence about its sending. */
+/**
+ * What the story does to a message, to follow the sentence about its sending.
+ * @type {(message: Message) => string}
+ */
 const describeMishap = message => {
   if (message.isCopy) return `; this is the network's copy, ${message.lateBy} ms behind`;
   if (message.lateBy !== undefined) return `; the network delays it by ${message.lateBy} ms`;
   if (copyOf(message)) return '; the network duplicates it';
   return message.fate === 'loss' ? '; the network drops it' : '';
 };
-/** @type {(message: Message) => string} What sets a message apart in a picture, other than its colour. */
-const tagOf = ({isCopy, lateBy, original}) => [original && '\u21bb', isCopy ? 'copy' : lateBy !== undefined && 'late'].filter(Boolean).join(' ');
+/**
+ * What sets a message apart in a picture, other than its colour.
+ * @type {(message: Message) => string}
+ */
+const tagOf = ({isCopy, lateBy, original}) =>
+  [original && '\u21bb', isCopy ? 'copy' : lateBy !== undefined && 'late']
+    .filter(Boolean)
+    .join(' ');
 /** @type {(message: Message) => string} */
 const nameMessage = ({from, label, isCopy, lateBy}) =>
-  (isCopy ? `the copy of ${nameOf(from)}'s message (${label})` : `${nameOf(from)}'s ${lateBy === undefined ? '' : 'late '}message (${label})`);
+  isCopy
+    ? `the copy of ${nameOf(from)}'s message (${label})`
+    : `${nameOf(from)}'s ${lateBy === undefined ? '' : 'late '}message (${label})`;
 /** @type {(message: Message) => string} */
 const describeArrival = message => {
   const {from, to, phrase, isCopy, lateBy} = message;
   const lateness = isCopy || lateBy === undefined ? '' : `, ${lateBy} ms late`;
-  return withNumbers(`${nameOf(to)} receives ${isCopy ? 'a copy of ' : ''}${phrase} from ${nameOf(from)}${lateness}`, message);
+  return withNumbers(
+    `${nameOf(to)} receives ${isCopy ? 'a copy of ' : ''}${phrase} from ${nameOf(from)}${lateness}`,
+    message,
+  );
 };
 /** @type {(message: Message) => string} */
-const describeDropReason = ({to, fate}) => (fate === 'loss' ? 'the network dropped it' : fate === 'down' ? `${nameOf(to)} was down` : 'the link was cut');
+const describeDropReason = ({to, fate}) =>
+  fate === 'loss'
+    ? 'the network dropped it'
+    : fate === 'down'
+      ? `${nameOf(to)} was down`
+      : 'the link was cut';
 /** @type {(message: Message) => string} */
-const describeDrop = message => `${nameMessage(message)} never reaches ${nameOf(message.to)}: ${describeDropReason(message)}`;
+const describeDrop = message =>
+  `${nameMessage(message)} never reaches ${nameOf(message.to)}: ${describeDropReason(message)}`;
 
 /** A line of the transcript that gives the reason for the next message between two nodes. */
 const DECISION_TO_SEND = /^n(\d+) (?:sends|probes|retransmits .*? to|reports a gap to) n(\d+)/;
@@ -137,8 +204,12 @@ const DECISION_TO_SEND = /^n(\d+) (?:sends|probes|retransmits .*? to|reports a g
  * @type {(message: Message, mark: string, words: string) => string}
  */
 const rewordTranscript = (message, mark, words) => {
-  // The transcript gives the node's reason in parentheses. For the log, they name a relayed item's receiver.
-  const reason = run.workload === 'kafka' ? '' : words.match(/ \(.*\)(; next probe.*)?|: offset .*/)?.[0] ?? '';
+  // The transcript gives the node's reason in parentheses. For the log, they name a relayed item's
+  // receiver.
+  const reason =
+    run.workload === 'kafka'
+      ? ''
+      : (words.match(/ \(.*\)(; next probe.*)?|: offset .*/)?.[0] ?? '');
   if (mark === 'x') return describeDrop(message);
   if (mark === '~') return `${nameOf(message.to)} is down, so ${nameMessage(message)} is queued`;
   if (mark !== 'o') return describeArrival(message) + reason;
