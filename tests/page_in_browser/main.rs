@@ -6,6 +6,7 @@
 //! default.
 
 mod contrast;
+mod cursor;
 mod findings;
 mod lecture;
 mod malformed;

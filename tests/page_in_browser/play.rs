@@ -91,7 +91,7 @@ fn check_reload(page: &mut Page, name: &str) {
     );
     page.check(
         &format!("{name}: a reload keeps the run"),
-        "until(() => valuesAt(1, t).values.includes(11))",
+        "until(() => valuesOf(1).values.includes(11))",
     );
 }
 
@@ -173,16 +173,16 @@ pub fn check_play(page: &mut Page) {
     page.check(
         "play: a click loses a message, and hubcast sends the value again",
         "until(() => / lose n0 n4/.test($('story').value)).then(() =>
-           until(() => t > 900 && run.values[4].at(-1).values.includes(12) && valuesAt(4, t).values.includes(12)))",
+           until(() => t > 900 && run.values[4].at(-1).values.includes(12) && valuesOf(4).values.includes(12)))",
     );
     check_saved_story(page, "lost", "", all_arrive);
 
     page.click("kill-0");
-    page.eval("until(() => isDownAt(0, t))");
+    page.eval("until(() => isDown(0))");
     page.click("node-3");
     page.check(
         "play: the hub is killed, and a value still reaches all leaves",
-        "until(() => [1, 2, 3, 4].every(node => valuesAt(node, t).values.includes(13)))",
+        "until(() => [1, 2, 3, 4].every(node => valuesOf(node).values.includes(13)))",
     );
     page.save_viewport("play-dead-hub");
     check_saved_story(page, "dead-hub", "", all_arrive);
@@ -240,7 +240,7 @@ pub fn check_play_with_user_node(page: &mut Page) {
     drop_message(page, 2, 0);
     page.check(
         "play: a node that never sends again leaves another without the value",
-        "until(() => $('values').querySelector('[data-why]')).then(() => valuesAt(0, t).values.length === 0)",
+        "until(() => $('values').querySelector('[data-why]')).then(() => valuesOf(0).values.length === 0)",
     );
     page.check(
         "play: the headline names the missing value",
@@ -254,7 +254,7 @@ pub fn check_play_with_user_node(page: &mut Page) {
     );
     page.check(
         "play: the reads for 'why?' do not end the silence",
-        "ask('lines/0/0').then(({next}) => until(() => cursor.bytes >= next)).then(drawn)
+        "ask('lines/0/0').then(({next}) => until(() => bookmark.bytes >= next)).then(drawn)
            .then(() => run.end === endBeforeWhy && /^The nodes are silent/.test($('say').textContent) || $('say').textContent)",
     );
     page.check(
@@ -294,7 +294,7 @@ pub fn check_play_with_user_node(page: &mut Page) {
     page.click("again");
     page.check(
         "play: the same story runs with the changed program",
-        "until(() => valuesAt(1, t).values.includes(13)).then(() => $('error').textContent === '')",
+        "until(() => valuesOf(1).values.includes(13)).then(() => $('error').textContent === '')",
     );
     page.check(
         "play: the page names the command for the story",
@@ -316,7 +316,7 @@ pub fn check_play_with_user_counter(page: &mut Page) {
     drop_message(page, 2, 0);
     page.check(
         "play: a click adds 1 to a counter, and the page shows each node's sum",
-        "until(() => $('values').querySelector('[data-why=n0]')).then(() => [0, 1, 2].map(node => valuesAt(node, t).values[0] ?? 0).join() === '0,1,1')",
+        "until(() => $('values').querySelector('[data-why=n0]')).then(() => [0, 1, 2].map(node => valuesOf(node).values[0] ?? 0).join() === '0,1,1')",
     );
     page.check(
         "play: the headline names the wrong sum",

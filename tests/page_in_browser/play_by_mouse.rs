@@ -47,7 +47,7 @@ fn play_works_with_a_node_that_times_out_after_one_second() {
         "the timeline stops, with the last messages in view",
         "const before = t; sleep(1000).then(() => t === before && all('#lanes .plain').length > 0 || [before, t])",
     );
-    page.eval("act(() => 'kill n1').then(() => giveValue(2)).then(() => until(() => run.requests.length === 2 && isDownAt(1, t)))");
+    page.eval("act(() => 'kill n1').then(() => giveValue(2)).then(() => until(() => run.requests.length === 2 && isDown(1)))");
     page.check(
         "'why?' names the dead node that is in the way",
         "showWhy('12').then(() => /n1 has been down since/.test($('answer').textContent) || $('answer').textContent)",

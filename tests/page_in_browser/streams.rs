@@ -39,7 +39,7 @@ const DIFFERENCES: &str = r"
 const turns = new Map(logs.map(log => [log.slice(0, 3).join(), log]));
 nonEmpty([...turns.values()]).flatMap(([clock, node, peer, acked, sent, received, unacked, timeout, ...waits]) => {
   goTo(timeOf({t: run.lines[0].t + clock - 1000 * Date.UTC(2026, 0)}));
-  if (t < 0 || lastKill(node, t) === t) return [];
+  if (t < 0 || lastKill(node) === t) return [];
   $('linkmenu').selectedIndex = node + peer;
   drawStreams();
   drawNodes();

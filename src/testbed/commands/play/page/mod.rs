@@ -1,5 +1,7 @@
 //! Assembles the playground as a single file from its markup, style, scripts and data.
 
+use std::collections::BTreeSet;
+
 use hubcast::time::Instant;
 
 use super::{Source, explain_why};
@@ -23,9 +25,9 @@ const STYLE: &str = include_str!("page.css");
 
 /// The scripts share one scope. Each starts with a one-line description.
 const SCRIPT: &str = script!(
-    "basics" "recording" "wording" "clients" "streams" "deadlines" "protocol" "undo" "actions"
-    "layout" "graph" "pills" "stream_rows" "table" "timeline" "outcome" "events" "playback" "live"
-    "why" "controls" "start"
+    "basics" "cursor" "recording" "sentences" "wording" "clients" "streams" "deadlines" "protocol"
+    "undo" "actions" "layout" "graph" "pills" "stream_rows" "table" "timeline" "outcome" "events"
+    "playback" "live" "why" "controls" "start"
 );
 
 /// The header button that hides everything but the headline, graph, streams and timeline.
@@ -150,9 +152,11 @@ fn sentence_as_json(sentence: &Sentence) -> String {
 pub fn story_as_json(story: &Story) -> String {
     let mut steps = Vec::new();
     let mut captions = Vec::new();
+    let mut cut = BTreeSet::new();
     for (at, action) in &story.actions {
         let millis = (*at - Instant::ZERO).as_millis();
-        steps.push(step_as_json(millis, action));
+        let event = name_event(action, story.nodes, &mut cut);
+        steps.push(step_as_json(millis, action, event));
         if let Action::Say(text) = action {
             captions.push(format!("[{millis},{}]", string(text)));
         }
@@ -172,15 +176,46 @@ pub fn story_as_json(story: &Story) -> String {
     )
 }
 
-/// Returns a step as JSON, such as `{"at":700,"kind":"kill"}`.
-fn step_as_json(millis: u128, action: &Action) -> String {
-    let kind = match action {
+/// Names what a step leaves in the recording for the page to show, and applies the step to the
+/// links that are `cut`.
+fn name_event(
+    action: &Action,
+    nodes: usize,
+    cut: &mut BTreeSet<(usize, usize)>,
+) -> Option<&'static str> {
+    match name_kind(action) {
+        "kill" | "start" => Some("outage"),
+        "cut" | "heal" => {
+            let was_cut = !cut.is_empty();
+            action.change_cuts(nodes, cut);
+            if cut.is_empty() {
+                was_cut.then_some("heal")
+            } else {
+                Some("cut")
+            }
+        }
+        _ if matches!(action, Action::Commit(..) | Action::Committed(..)) => None,
+        _ => action.target_node().map(|_| "request"),
+    }
+}
+
+fn name_kind(action: &Action) -> &'static str {
+    match action {
+        Action::Say(_) => "say",
         Action::Intercept(step) if step.fault == MessageFault::Lose => "lose",
         Action::Kill(_) => "kill",
+        Action::Start(_) => "start",
         Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => "cut",
+        Action::Heal | Action::HealNode(_) | Action::HealLink(..) => "heal",
         Action::End => "end",
         _ => "other",
-    };
+    }
+}
+
+/// Returns a step as JSON: `Step` in `basics.js`.
+fn step_as_json(millis: u128, action: &Action, event: Option<&str>) -> String {
+    let kind = name_kind(action);
+    let event = event.map_or("null".into(), string);
     let link = match action {
         Action::Intercept(step)
             if step.fault == MessageFault::Lose && step.pick == Pick::Either =>
@@ -189,7 +224,7 @@ fn step_as_json(millis: u128, action: &Action) -> String {
         }
         _ => String::new(),
     };
-    format!(r#"{{"at":{millis},"kind":"{kind}"{link}}}"#)
+    format!(r#"{{"at":{millis},"kind":"{kind}","event":{event}{link}}}"#)
 }
 
 /// The value for the user's next request: 11, or one more than the highest that the story uses.

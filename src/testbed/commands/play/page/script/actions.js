@@ -84,10 +84,19 @@ const clickAction = () => {
 const giveValue = node => act(() => clickAction()[1](node));
 /** @type {(node: number) => unknown} */
 const readFrom = node => act(() => (isTxn() ? `txn n${node} r 1` : `read n${node}`));
+
+/**
+ * Begins or ends a fault. If the rest of this instant does that anyway, the page only moves on.
+ * @type {(isOn: (isPast?: IsPast) => boolean, begin: string, end: string) => unknown}
+ */
+const toggleFault = (isOn, begin, end) =>
+  isOn() === isOn(asOf(stepEnd ?? t)) ? act(() => (isOn() ? end : begin)) : goTo(stepEnd ?? t);
 /** @type {(node: number) => unknown} */
-const toggleNode = node => act(() => `${isDownAt(node, t) ? 'start' : 'kill'} n${node}`);
+const toggleNode = node =>
+  toggleFault(isPast => isDown(node, isPast), `kill n${node}`, `start n${node}`);
 /** @type {(node: number) => unknown} */
-const toggleLinks = node => act(() => `${isCutOff(node, t) ? 'heal' : 'cut'} n${node}`);
+const toggleLinks = node =>
+  toggleFault(isPast => isCutOff(node, isPast), `cut n${node}`, `heal n${node}`);
 
 /**
  * A message can be dropped, delayed or duplicated, but only one of those.
@@ -126,16 +135,17 @@ const pressMessage = message =>
  * @type {(a: number, b: number) => unknown}
  */
 const pressLink = (a, b) => {
-  if (isCutAt(a, b, t)) return act(() => `heal n${a} n${b}`);
-  if (linkTool.value === 'cut') return act(() => `cut n${a} n${b} both`);
+  if (isCut(a, b) || linkTool.value === 'cut')
+    return toggleFault(isPast => isCut(a, b, isPast), `cut n${a} n${b} both`, `heal n${a} n${b}`);
+
   const deadline = isFollowing ? t + 2 * LIVE_DELAY : t;
   const message = run.messages.find(
     each =>
       linkId(each.from, each.to) === linkId(a, b) &&
-      each.sent <= t &&
+      isSent(each) &&
       each.sent + run.latency > deadline &&
       canDisturb(each),
   );
   if (message) return drop(message);
-  return isArmedAt(linkId(a, b), t) || act(() => `lose n${a} n${b} either`);
+  return isArmed(linkId(a, b)) || act(() => `lose n${a} n${b} either`);
 };

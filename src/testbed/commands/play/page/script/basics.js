@@ -10,9 +10,14 @@
  * @property {number} latency
  * @property {boolean} isWarm
  * @property {number} nextValue A value that the story has not used.
- * @property {{at: number, kind: 'lose' | 'kill' | 'cut' | 'end' | 'other', link?: number[]}[]}
- *   steps Only `lose ... either` has a `link`.
+ * @property {Step[]} steps
  * @property {[number, string][]} captions The time and text of each `say`.
+ *
+ * @typedef {object} Step
+ * @property {number} at
+ * @property {'say' | 'lose' | 'kill' | 'start' | 'cut' | 'heal' | 'end' | 'other'} kind
+ * @property {'request' | 'outage' | 'cut' | 'heal' | null} event What it leaves in the recording.
+ * @property {number[]} [link] Only for `lose ... either`.
  *
  * @typedef {object} Recording
  * @property {any[]} lines The events of `messages.jsonl`.
@@ -81,7 +86,7 @@ const isHubcast = DATA.program === 'hubcast';
 const isSaved = DATA.run !== undefined;
 
 /**
- * Whether a message has the wire format of `src/star.rs`. Go writes no values as null.
+ * Whether a message has the wire format of `src/star/link.rs`. Go writes no values as null.
  * @type {(body: any) => boolean}
  */
 const isStarDelta = body =>
@@ -100,18 +105,11 @@ const hasHub = () => isHubcast || isStar();
 let story = DATA.story;
 /** @type {Run} */
 let run;
-/** The time on screen. */
-let t = 0;
 let isPlaying = true;
 /** Whether the page shows the processes as they are now, rather than an earlier moment. */
 let isFollowing = DATA.isLive;
 /** Whether a process died, which ends its run. */
 let hasEnded = false;
-/**
- * The index in `run.sentences` of the event that the user stepped to. Several can share a time.
- * @type {number | null}
- */
-let shownEvent = null;
 
 /**
  * The page builds all its elements this way and never parses markup, so a node's output stays text.

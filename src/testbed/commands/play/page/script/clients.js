@@ -4,12 +4,15 @@
  * @typedef {object} ClientRequest
  * @property {number} id
  * @property {number} t
+ * @property {string} key
  * @property {number} node
+ * @property {any} body
+ * @property {boolean} isQueued Whether its node was down, and reads it only after a restart.
  * @property {string} kind
  * @property {any} value What it gives the node.
  * @property {number} delta
  * @property {any[][]} txn
- * @property {number} confirmed When the node acknowledged it; `Infinity` until then.
+ * @property {Moment} [confirmed] When the node acknowledged it.
  * @property {number} [offset]
  */
 
@@ -73,6 +76,8 @@ const describeReply = ({kind, value}, body) => {
 
 /** @type {(request: ClientRequest) => boolean} */
 const isValueRequest = ({kind}) => kind === 'broadcast' || kind === 'send';
+/** @type {(request: ClientRequest) => any[]} A read gives its node nothing. */
+const itemsOf = ({value}) => (value === '?' ? [] : [value]);
 
 /**
  * Returns whether the request is part of the story.
@@ -84,31 +89,34 @@ const addRequest = (at, id, client, node, body) => {
   if (isWhyRead) return false;
   if (!words) return true;
 
-  run.lastInput[node] = {t: at, key: eventKey('send', id)};
+  const key = eventKey('send', id);
   const request = {
     id,
     t: at,
+    key,
     node,
+    body,
+    isQueued: isDown(node, asOf(at)),
     value,
     kind: body.type,
     delta: body.type === 'add' ? Number(body.delta) : 0,
     txn: body.type === 'txn' ? body.txn : [],
-    confirmed: Infinity,
   };
   run.requests.push(request);
-  inferValues(at, node, body);
+  if (!request.isQueued) addInput(node, {t: at, key, items: itemsOf(request)}, body);
   run.waiting.set(`${client} ${asText(body.msg_id)}`, request);
-  tell(at, words, {request, key: eventKey('send', id)});
+  tell(at, words, {request, key});
   return true;
 };
 
 /**
- * Credits a node with the clients' values that appear in a message to it, if nobody polls the
- * nodes.
- * @type {(at: number, node: number, body: object) => void}
+ * Notes an input. If nobody polls the nodes, credits its node with the clients' values in it.
+ * @type {(node: number, input: Input, body: object) => void}
  */
-const inferValues = (at, node, body) => {
-  if (!run.isInferred || node === SERVICE) return;
+const addInput = (node, input, body) => {
+  run.inputs[node].push(input);
+  if (!run.isInferred) return;
+
   const content = JSON.stringify({
     ...body,
     msg_id: undefined,
@@ -117,29 +125,31 @@ const inferValues = (at, node, body) => {
     ack: undefined,
   });
   const numbers = new Set(content.match(/(?<!\w)-?\d+/g)?.map(toInteger));
-  const known = valuesAt(node, at).values;
+  const known = lastSnapshot(node, asOf(input.t)).values;
   const added = run.requests.filter(
     each => isValueRequest(each) && numbers.has(each.value) && !known.includes(each.value),
   );
   if (added.length)
     run.values[node].push({
-      ...run.lastInput[node],
+      ...dateSnapshot(input.t, node),
       values: [...new Set([...known, ...added.map(each => each.value)])],
     });
 };
 
-/** @type {(at: number, node: number, request: ClientRequest, body: any) => void} */
-const confirmRequest = (at, node, request, body) => {
-  request.confirmed = at;
+/** @type {(moment: Moment, node: number, request: ClientRequest, body: any) => void} */
+const confirmRequest = (moment, node, request, body) => {
+  request.confirmed = moment;
   if (request.kind === 'send' && Number.isInteger(body.offset)) request.offset = body.offset;
   if (request.kind !== 'txn' || !isListOfLists(body.txn)) return;
   request.txn = body.txn;
   const known = new Map(
-    valuesAt(node, at).values.map(each => /** @type {[string, string]} */ (each.split('='))),
+    lastSnapshot(node, asOf(moment.t)).values.map(
+      each => /** @type {[string, string]} */ (each.split('=')),
+    ),
   );
   for (const [, name, value] of request.txn)
     if (value !== null) known.set(asText(name), asText(value));
-  run.values[node].push({t: at, values: [...known].map(each => each.join('='))});
+  run.values[node].push({...moment, values: [...known].map(each => each.join('='))});
 };
 
 /**
@@ -148,14 +158,20 @@ const confirmRequest = (at, node, request, body) => {
  * @type {(at: number, client: number, node: number, body: any) => boolean}
  */
 const addReply = (at, client, node, body) => {
-  if (isCounter() && isInteger(body.value))
-    run.values[node].push({t: at, values: [Number(body.value)]});
   const key = `${client} ${asText(body.in_reply_to)}`;
   const request = run.waiting.get(key);
+  const reply = {t: at, key: request && eventKey('reply', request.id)};
+  if (isCounter() && isInteger(body.value))
+    run.values[node].push({...reply, values: [Number(body.value)]});
   if (!request) return false;
   run.waiting.delete(key);
+
+  // Only the reply shows that a queued request has been read.
+  const receipt = {t: at, key: eventKey(request.isQueued ? 'recv' : 'send', request.id)};
+  if (request.isQueued) addInput(node, {...receipt, items: itemsOf(request)}, request.body);
+
   const words = describeReply(request, body) ?? ` in an unexpected format: ${asText(body)}`;
-  if (words) tell(at, `n${node} replies${words}`);
-  if (body.type !== 'error') confirmRequest(at, node, request, body);
+  if (words) tell(at, `n${node} replies${words}`, {key: reply.key});
+  if (body.type !== 'error') confirmRequest(words ? reply : receipt, node, request, body);
   return true;
 };

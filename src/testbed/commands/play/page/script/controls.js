@@ -20,9 +20,9 @@ const changeSpeed = step => {
     Math.min(speedMenu.length - 1, speedMenu.selectedIndex + step),
   );
 };
-/** @type {(isCut: boolean) => void} Goes to the start or the end of the next partition. */
-const goToPartition = isCut => {
-  const next = run.cuts.find(each => each.t > t && each.pairs.length > 0 === isCut);
+/** @type {(isStart: boolean) => void} Goes to the start or the end of the next partition. */
+const goToPartition = isStart => {
+  const next = run.cuts.find(each => !hasHappened(each) && each.pairs.length > 0 === isStart);
   if (next) goTo(next.t);
 };
 

@@ -2,7 +2,7 @@
 
 /**
  * `until` is `Infinity` without a deadline, and absent after a kill.
- * @typedef {{t: number, until?: number}} Sleep
+ * @typedef {Moment & {until?: number}} Sleep
  */
 
 /**
@@ -11,12 +11,15 @@
  */
 const findSleeps = lines =>
   allNodes().map(node =>
-    lines.flatMap(event => {
-      if (event.event === 'kill' && event.nodes.includes(node)) return [{t: timeOf(event)}];
-      return event.event === 'sleep' && event.node === node
-        ? [{t: timeOf(event), until: timeOf({t: event.until ?? Infinity})}]
-        : [];
-    }),
+    lines.flatMap(
+      /** @returns {Sleep[]} */ (event, line) => {
+        if (event.event === 'kill' && event.nodes.includes(node))
+          return [{t: timeOf(event), key: keyOf(event, line)}];
+        return event.event === 'sleep' && event.node === node
+          ? [{t: timeOf(event), until: timeOf({t: event.until ?? Infinity})}]
+          : [];
+      },
+    ),
   );
 
 /**
@@ -38,16 +41,15 @@ const actorOf = ({request, message, key}) => {
  */
 const findDeadline = node => {
   // A turn can take several steps, and the node calls `poll` only after the last.
-  const step = currentEvent();
-  const isOwn = (/** @type {Sentence} */ each) => each.at === t && actorOf(each) === node;
-  const isTurnOver = run.sentences.findLastIndex(isOwn) <= step;
-  const sleep = run.sleeps[node]?.findLast(
-    each => each.t < t || (each.t === t && (isTurnOver || each === run.sleeps[node][0])),
+  const turn = run.sentences.filter(each => each.at === t && actorOf(each) === node);
+  const done = turn.filter(({key}) => hasHappened({t, key}));
+  const sleep = run.sleeps[node]?.findLast((each, index) =>
+    hasHappened({key: index ? turn.at(-1)?.key : START_OF_INSTANT, ...each}),
   );
-  if (sleep?.until === undefined || isDownAt(node, t)) return undefined;
+  if (sleep?.until === undefined || isDown(node)) return undefined;
 
   if (sleep.until <= t) return {words: 'woken by its tick', share: 0};
-  if (!isTurnOver && run.sentences.findIndex(isOwn) <= step) return {words: 'woken by input'};
+  if (done.length && done.length < turn.length) return {words: 'woken by input'};
   if (sleep.until === Infinity) return {words: 'sleeps until input'};
   return {
     words: `tick in ${Math.round(sleep.until - t)} ms`,

@@ -4,18 +4,6 @@ const MAX_EVENTS = 60;
 /** How long the nodes may take to answer their first poll. */
 const POLL_PATIENCE = 3000;
 
-/** The index in `run.sentences` of the last event that has happened. */
-const currentEvent = () => shownEvent ?? run.sentences.findLastIndex(each => each.at <= t);
-
-/**
- * Of the events at the time on screen, those of later steps are yet to happen.
- * @type {(at: number, key: string) => boolean}
- */
-const hasHappened = (at, key) =>
-  at < t ||
-  (at === t &&
-    !run.sentences.slice(currentEvent() + 1).some(each => each.at === t && each.key === key));
-
 /** @type {(sentence?: Sentence) => boolean} */
 const isSay = sentence =>
   Boolean(sentence?.isCaption) && story.captions.some(([, text]) => text === sentence?.words);
@@ -27,8 +15,8 @@ const currentCaption = () =>
 /** @type {unknown[]} What the list was last drawn from. */
 let listed = [];
 const drawEvents = () => {
-  const sentences = run.sentences.slice(0, currentEvent() + 1);
-  const logs = stderrToggle.checked ? run.logs.filter(each => each.at <= t) : [];
+  const sentences = pastSentences();
+  const logs = stderrToggle.checked ? run.logs.filter(({at}) => hasHappened({t: at})) : [];
   setText($('logcount'), `Show stderr (${plural(run.logs.length, 'line')})`);
   const state = [run, sentences.length, logs.length];
   if (state.every((each, index) => each === listed[index])) return;
@@ -64,12 +52,13 @@ const findHeadline = () => {
   if (isFollowing && (isQuiet() || !run.sentences.length))
     return {words: isStarting() ? 'Starting your nodes\u2026' : describeSilence()};
 
-  const isAtEnd = t >= run.end && !isFollowing && shownEvent === null;
-  if (isAtEnd && DATA.isLive && !isPlaying) return {words: 'Paused. Your nodes are still running.'};
-  if (isAtEnd && !DATA.isLive && !isSaved) return {words: describeEnd()};
+  const isPastEnd = !isFollowing && hasHappened({t: run.end, isAfter: true});
+  if (isPastEnd && DATA.isLive && !isPlaying)
+    return {words: 'Paused. Your nodes are still running.'};
+  if (isPastEnd && !DATA.isLive && !isSaved) return {words: describeEnd()};
   const sentences = run.sentences.slice(0, currentEvent() + 1);
   // A transcript ends with a summary of its own, and an author's caption has the last word.
-  const needsSummary = isAtEnd && isSaved && !run.hasTranscript && !sentences.at(-1)?.isCaption;
+  const needsSummary = isPastEnd && isSaved && !run.hasTranscript && !sentences.at(-1)?.isCaption;
   if (needsSummary) return {words: afterShortfalls('The recording stops here.')};
 
   // While the story plays, its last caption stays.
@@ -97,24 +86,27 @@ const isPollOverdue = () => DATA.isLive && !isTxn() && liveNow() > POLL_PATIENCE
 const isStarting = () =>
   !isTxn() &&
   !isPollOverdue() &&
-  allNodes().some(node => !run.responsive.has(node) && !isDownAt(node, t));
+  allNodes().some(node => !run.responsive.has(node) && !isDown(node));
 
 const drawNotes = () => {
   const silent = allNodes().filter(
-    node => isPollOverdue() && !run.responsive.has(node) && !isDownAt(node, t),
+    node => isPollOverdue() && !run.responsive.has(node) && !isDown(node),
   );
   setText(
     $('silent'),
     silent.length
-      ? `${listOf(silent.map(nameOf))} ${silent.length > 1 ? 'have' : 'has'} not answered any read, so the page cannot show what is stored there.`
+      ? `${listOf(silent.map(nameOf))} ${silent.length > 1 ? 'have' : 'has'} ` +
+          'not answered any read, so the page cannot show what is stored there.'
       : '',
   );
   const {premature} = run;
-  $('slow').hidden = !premature || premature.sent > t || run.latency <= 100;
+  $('slow').hidden = !premature || !isSent(premature) || run.latency <= 100;
   if (premature?.original)
     setText(
       $('slowtext'),
-      `${nameOf(premature.from)} retransmitted after ${Math.round(premature.sent - premature.original.sent)} ms.` +
-        ` That need not be a bug: this story slows the network down so that you can watch, and a round trip takes ${2 * run.latency} ms.`,
+      `${nameOf(premature.from)} retransmitted after ` +
+        `${Math.round(premature.sent - premature.original.sent)} ms.` +
+        ' That need not be a bug: this story slows the network down so that you can watch, ' +
+        `and a round trip takes ${2 * run.latency} ms.`,
     );
 };

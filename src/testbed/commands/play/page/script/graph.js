@@ -1,13 +1,9 @@
 // Draws the state of the nodes and links.
 
-/** @type {(node: number) => Snapshot} */
-const valuesAtStep = node =>
-  run.values[node].findLast(each => hasHappened(each.t, each.key ?? '')) ?? run.values[node][0];
-
 /** @type {(node: number) => string[]} The three lines of text inside a node. */
 const contentsOf = node => {
-  if (isDownAt(node, t)) return ['down', '', ''];
-  const {values} = valuesAtStep(node);
+  if (isDown(node)) return ['down', '', ''];
+  const {values} = valuesOf(node);
   if (isCounter()) return ['', String(values[0] ?? ''), ''];
   const hasOffsets = isHubcast && run.workload === 'kafka';
   const items = hasOffsets ? values.map((value, offset) => `${offset}:${value}`) : values;
@@ -30,9 +26,10 @@ const isMainLink = (a, b) => {
 const drawLinks = () => {
   for (const link of $('links').children) {
     const [a, b] = endsOf(link);
-    const isUsed = (run.used.get(link.id) ?? Infinity) <= t;
-    link.classList.toggle('cut', isCutAt(a, b, t));
-    link.classList.toggle('armed', isArmedAt(link.id, t));
+    const first = run.used.get(link.id);
+    const isUsed = first !== undefined && isSent(first);
+    link.classList.toggle('cut', isCut(a, b));
+    link.classList.toggle('armed', isArmed(link.id));
     link.classList.toggle('used', isUsed);
     // hubcast's leaves fall back on their other links. Any other program's appear once it uses
     // them.
@@ -45,10 +42,10 @@ const drawNodes = () => {
   for (const [node, {role, status}] of findNodeStates().entries()) {
     const [group, {t: since, values}, contents] = [
       $(`node-${node}`),
-      valuesAtStep(node),
+      valuesOf(node),
       contentsOf(node),
     ];
-    group.classList.toggle('down', isDownAt(node, t));
+    group.classList.toggle('down', isDown(node));
     group.classList.toggle('counter', isCounter());
     group.classList.toggle('new', values.length > 0 && since >= 0 && t - since < run.latency * 0.5);
     group.querySelectorAll('.has').forEach((text, row) => setText(text, contents[row]));
@@ -62,12 +59,12 @@ const drawNodes = () => {
     drawRing(group, deadline?.share);
     if (deadline) status.push(deadline.words);
     // Elsewhere, the node's "heal" button shows this.
-    if (isSaved && hasCutLink(node, t) && isCutOff(node, t)) status.push('cut off');
+    if (isSaved && hasCutLink(node) && isCutOff(node)) status.push('cut off');
     $(`status-${node}`)
       .querySelectorAll('text')
       .forEach((text, row) => setText(text, status[row] ?? ''));
     if (isSaved) continue;
-    setText($(`kill-${node}`).children[1], isDownAt(node, t) ? 'start' : 'kill');
-    setText($(`cut-${node}`).children[1], isCutOff(node, t) ? 'heal' : 'cut');
+    setText($(`kill-${node}`).children[1], isDown(node) ? 'start' : 'kill');
+    setText($(`cut-${node}`).children[1], isCutOff(node) ? 'heal' : 'cut');
   }
 };

@@ -5,7 +5,7 @@
  */
 let clockOffset = -Infinity;
 /** How far the page has read: the run's number, a byte of its recording, and a time in its logs. */
-let cursor = {run: 0, bytes: 0, logTime: 0};
+let bookmark = {run: 0, bytes: 0, logTime: 0};
 /** Whether that run belongs to an earlier story. */
 let isRestarting = false;
 
@@ -77,9 +77,9 @@ const addNews = ({now, lines, next, logs, failure}) => {
   clockOffset = Math.max(clockOffset, now / 1000 - performance.now());
   if (!isRestarting) addLines(lines);
   if (lines.length) sortByTime(run.sentences);
-  cursor.bytes = next;
+  bookmark.bytes = next;
   for (const [at, node, text] of logs) {
-    cursor.logTime = Math.max(cursor.logTime, at);
+    bookmark.logTime = Math.max(bookmark.logTime, at);
     if (!isEcho(text))
       run.logs.push({at: Math.max(0, at / 1000 - run.zero), words: `n${node}: ${text}`});
   }
@@ -93,13 +93,13 @@ const addNews = ({now, lines, next, logs, failure}) => {
 };
 
 const poll = async () => {
-  const answer = await ask(`lines/${cursor.bytes}/${cursor.logTime}/${cursor.run}`);
+  const answer = await ask(`lines/${bookmark.bytes}/${bookmark.logTime}/${bookmark.run}`);
   if (answer.error) showError(answer.error);
-  else if (answer.run === cursor.run) addNews(answer);
+  else if (answer.run === bookmark.run) addNews(answer);
   else {
     // The new run belongs to the story of the last change.
     await changes;
-    [cursor, clockOffset, hasEnded, isRestarting] = [
+    [bookmark, clockOffset, hasEnded, isRestarting] = [
       {run: answer.run, bytes: 0, logTime: 0},
       -Infinity,
       false,

@@ -26,12 +26,15 @@ const sayOf = (nodes, one, many) =>
 
 /** @type {(nodes: number[]) => string[]} */
 const describeMissingValues = nodes => {
-  const given = run.requests
-    .filter(each => isValueRequest(each) && each.t <= t)
+  const given = pastRequests()
+    .filter(isValueRequest)
     .map(each => each.value);
   // A warm cluster has values that none of the story's requests gave it.
-  const values = new Set([...given, ...allNodes().flatMap(node => valuesAt(node, 0).values)]);
-  const held = new Map(nodes.map(node => [node, new Set(valuesAt(node, t).values)]));
+  const values = new Set([
+    ...given,
+    ...allNodes().flatMap(node => lastSnapshot(node, asOf(0)).values),
+  ]);
+  const held = new Map(nodes.map(node => [node, new Set(valuesOf(node).values)]));
   const gaps = [...values]
     .map(value => ({value, lacking: nodes.filter(node => !held.get(node)?.has(value))}))
     .filter(({lacking}) => lacking.length);
@@ -40,7 +43,8 @@ const describeMissingValues = nodes => {
   const [{lacking}] = gaps;
   const alike = gaps.filter(each => each.lacking.join() === lacking.join()).map(each => each.value);
   const others = gaps.length - alike.length;
-  const clause = `${shortListOf(alike)} ${alike.length > 1 ? 'are' : 'is'} missing from ${namesOf(lacking)}`;
+  const verb = alike.length > 1 ? 'are' : 'is';
+  const clause = `${shortListOf(alike)} ${verb} missing from ${namesOf(lacking)}`;
   return [
     others
       ? `${clause}, and ${plural(others, 'other value')} ${others > 1 ? 'are' : 'is'} missing too`
@@ -52,7 +56,7 @@ const describeMissingValues = nodes => {
 const describeWrongSums = nodes => {
   const sum = expectedSum();
   /** @type {(node: number) => number} */
-  const sumAt = node => valuesAt(node, t).values[0] ?? 0;
+  const sumAt = node => valuesOf(node).values[0] ?? 0;
   const wrong = nodes.filter(node => sumAt(node) !== sum);
   return sayOf(wrong, `has ${wrong.map(sumAt)} instead of ${sum}`, `do not have the sum ${sum}`);
 };
@@ -62,7 +66,7 @@ const describeWrongSums = nodes => {
  * @type {() => string[]}
  */
 const findShortfalls = () => {
-  const down = allNodes().filter(node => isDownAt(node, t));
+  const down = allNodes().filter(node => isDown(node));
   const running = allNodes().filter(node => !down.includes(node));
   const known = running.filter(node => run.hasTranscript || run.responsive.has(node));
   // Nobody polls a transactional node, so only its replies show what it has.
@@ -73,7 +77,7 @@ const findShortfalls = () => {
       ? describeWrongSums(known)
       : describeMissingValues(known);
   const pending = allNodes().filter(node =>
-    run.requests.some(each => each.node === node && each.t <= t && each.confirmed > t),
+    pastRequests().some(each => each.node === node && !hasHappened(each.confirmed)),
   );
   return [
     ...missing,
@@ -88,16 +92,18 @@ const afterShortfalls = words => [...findShortfalls(), words].join('. ');
 
 /** The headline for nodes that have stopped sending. */
 const describeSilence = () => {
-  const armed = [...$('links').children].find(link => isArmedAt(link.id, t));
+  const armed = [...$('links').children].find(link => isArmed(link.id));
   if (armed)
     return afterShortfalls(
-      `The next message between ${namesOf(endsOf(armed))} will be dropped. Click a node to ${clickAction()[0]}.`,
+      `The next message between ${namesOf(endsOf(armed))} will be dropped. ` +
+        `Click a node to ${clickAction()[0]}.`,
     );
 
   const shortfalls = findShortfalls();
   if (shortfalls.length) return `The nodes are silent, but ${shortfalls.join('. ')}.`;
   if (isTxn()) return 'The nodes are silent. Read from each one to see which writes it has.';
-  return `All is quiet. ${HINTS.find(([kind]) => !story.steps.some(step => step.kind === kind))?.[1] ?? 'What next?'}`;
+  const hint = HINTS.find(([kind]) => !story.steps.some(step => step.kind === kind));
+  return `All is quiet. ${hint?.[1] ?? 'What next?'}`;
 };
 
 /**
@@ -108,9 +114,9 @@ const describeEnd = () => {
   const undelivered = run.messages.filter(
     each => each.sent > run.end - RETRY_WINDOW && each.fate !== 'arrived',
   );
-  if (undelivered.some(({from, to, fate}) => fate === 'partition' && isCutAt(from, to, t)))
+  if (undelivered.some(({from, to, fate}) => fate === 'partition' && isCut(from, to)))
     return afterShortfalls('The recording stops here. Heal the partition to continue.');
-  const dead = undelivered.find(({to}) => isDownAt(to, t));
+  const dead = undelivered.find(({to}) => isDown(to));
   if (dead)
     return afterShortfalls(`The recording stops here. Restart ${nameOf(dead.to)} to continue.`);
 

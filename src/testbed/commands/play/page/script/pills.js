@@ -160,13 +160,12 @@ const stopOf = message => {
 const placeMessage = (message, others) => {
   const {id, sent, end, fate, lateBy = 0} = message;
   // A message stays until the step that ends its way has shown it.
-  const isEnding =
-    end === t && !hasHappened(end, eventKey(isDropped(message) ? 'drop' : 'recv', id));
+  const isEnding = end === t && !isSettled(message);
   const isSubject =
     isEnding || (shownEvent !== null && run.sentences[shownEvent]?.message === message);
   const isGone =
-    end < t - run.latency || (fate === 'arrived' && end <= t) || isQueuedAt(message, t);
-  if (!hasHappened(sent, eventKey('send', id)) || (isGone && !isSubject)) return undefined;
+    end < t - run.latency || (fate === 'arrived' && isSettled(message)) || isQueued(message);
+  if (!isSent(message) || (isGone && !isSubject)) return undefined;
 
   // A late message waits halfway, which is also where a copy appears.
   const progress = Math.max(
@@ -177,7 +176,7 @@ const placeMessage = (message, others) => {
 
   // A dropped message falls and fades.
   const stop = stopOf(message);
-  const isLost = isDropped(message) && (end <= t || progress > stop);
+  const isLost = isDropped(message) && (isSettled(message) || progress > stop);
   const fall = isLost && !isSubject ? Math.max(0, progress - stop) / 0.35 : 0;
   if (fall > 1) return undefined;
 
@@ -207,7 +206,7 @@ const placeMessage = (message, others) => {
 /** @type {(request: ClientRequest) => Pill[]} A client's request fades beside its node. */
 const placeRequest = ({id, t: at, node, value}) => {
   const age = (t - at) / (run.latency * 0.35);
-  if (age > 1 || !hasHappened(at, eventKey('send', id))) return [];
+  if (age > 1) return [];
 
   const label = {text: clip(String(value), 24), note: 'client'};
   const [[x, y], size] = [place(node), measurePill(label)];
@@ -225,7 +224,7 @@ const placeRequest = ({id, t: at, node, value}) => {
 };
 
 const drawMessages = () => {
-  const shown = run.requests.flatMap(placeRequest);
+  const shown = pastRequests().flatMap(placeRequest);
   // Late messages are placed last, so that they make way for those that overtake them.
   for (const message of [...run.messages].sort((a, b) => (a.lateBy ?? 0) - (b.lateBy ?? 0))) {
     const pill = placeMessage(message, shown);

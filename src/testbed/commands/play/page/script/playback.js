@@ -77,10 +77,7 @@ const drawAll = () => {
   drawNotes();
   drawDiscard();
   disableIdleControls();
-  setText(
-    $('clock'),
-    `${seconds(t)}, ${plural(sentMessages().filter(each => each.sent <= t).length, 'message')}`,
-  );
+  setText($('clock'), `${seconds(t)}, ${plural(sentMessages().filter(isSent).length, 'message')}`);
   setText(
     $('play'),
     isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : hasHolds() ? 'Continue' : 'Play',
@@ -103,7 +100,7 @@ const advance = elapsed => {
   let speed = Number(speedMenu.value);
   const next = run.sentences.find(each => each.at > t + 1e-6)?.at ?? run.end;
   const previous = run.sentences.findLast(each => each.at <= t)?.at ?? 0;
-  const isInFlight = run.messages.some(each => each.end > t && isMoving(each));
+  const isInFlight = run.messages.some(each => !isSettled(each) && isMoving(each));
   // A silence takes at most a second.
   if (!isInFlight) speed = Math.max(speed, (next - previous) / 1000);
   if (stepEnd !== null) speed = Math.max(speed, (stepEnd - t) / 150, 0.002);

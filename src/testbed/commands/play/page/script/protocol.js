@@ -12,14 +12,14 @@ const findBatch = (node, sent, received) => {
   // A counter's total, like a write, replaces the earlier ones for its key.
   const items =
     run.workload === 'broadcast'
-      ? valuesAt(node, t).values.filter(value => run.requests.some(each => each.value === value))
+      ? valuesOf(node).values.filter(value => run.requests.some(each => each.value === value))
       : node === 0
         ? [...new Map(arrived.map(item => [String(item).split('=')[0], item])).values()]
         : [];
-  const peers = neighboursOf(node).filter(peer => !isDownAt(peer, t) && !isCutAt(node, peer, t));
+  const peers = neighboursOf(node).filter(peer => !isDown(peer) && !isCut(node, peer));
   return peers.flatMap(peer => {
     const known = new Set([
-      ...(isCounter() ? [] : valuesAt(peer, t).values),
+      ...(isCounter() ? [] : valuesOf(peer).values),
       ...[...sent, ...received]
         .filter(each => each.from === peer || each.to === peer)
         .flatMap(each => each.payload),
@@ -69,18 +69,18 @@ const findNodeStates = () => {
     status: [],
     batch: hasStreams() ? findUnsent(node) : [],
   }));
-  for (const node of allNodes().filter(node => isDownAt(node, t))) {
-    const queued = run.messages.filter(each => each.to === node && isQueuedAt(each, t)).length;
+  for (const node of allNodes().filter(node => isDown(node))) {
+    const queued = run.messages.filter(each => each.to === node && isQueued(each)).length;
     if (queued) states[node].status.push(`${plural(queued, 'message')} queued`);
   }
   if (!isHubcast) return states;
-  const messages = run.messages.filter(each => each.sent <= t);
+  const messages = run.messages.filter(isSent);
   let leader = {node: 0, term: 0};
-  for (const node of allNodes().filter(node => !isDownAt(node, t))) {
-    const since = lastKill(node, t);
+  for (const node of allNodes().filter(node => !isDown(node))) {
+    const since = lastKill(node);
     const sent = messages.filter(each => each.from === node && each.sent > since);
     const received = messages.filter(
-      each => each.to === node && each.fate === 'arrived' && each.end <= t && each.end > since,
+      each => each.to === node && each.fate === 'arrived' && isSettled(each) && each.end > since,
     );
     // `need` is odd while a leaf needs its link to another: a backup hub if that is an earlier one.
     for (const [peer, need] of new Map(sent.map(each => [each.to, each.body.need])))
@@ -102,12 +102,12 @@ const findNodeStates = () => {
     ];
     // In the order in which the node holds them, whichever peer they wait for.
     const batch = [
-      ...new Set([...valuesAt(node, t).values.filter(value => waiting.has(value)), ...waiting]),
+      ...new Set([...valuesOf(node).values.filter(value => waiting.has(value)), ...waiting]),
     ];
     states[node].batch = batch;
     if (batch.length) states[node].status.push(`next batch: ${abbreviate(batch)}`);
     if (unacked.length) states[node].status.push(`awaits ack: ${abbreviate(unacked)}`);
   }
-  if (run.workload === 'kafka' && !isDownAt(leader.node, t)) states[leader.node].role += ', leader';
+  if (run.workload === 'kafka' && !isDown(leader.node)) states[leader.node].role += ', leader';
   return states;
 };

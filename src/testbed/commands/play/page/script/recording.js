@@ -27,8 +27,8 @@
  * @property {ClientRequest} [request]
  * @property {string} [key] The `eventKey` of the event that it describes.
  *
- * @typedef {{t: number, values: any[], key?: string}} Snapshot `key` is the `eventKey` of the input
- *   that led to it.
+ * @typedef {Moment & {values: any[]}} Snapshot
+ * @typedef {Moment & {items: any[]}} Input A request or a message that a node has received.
  */
 
 /** The index of a service such as seq-kv, which is above that of any node. */
@@ -85,11 +85,13 @@ class Run {
   waiting = new Map();
   /** @type {Set<string>} Unanswered requests to the service, by node and `msg_id`. */
   asked = new Set();
-  /** @type {{t: number, key: string}[]} The last thing that each node received. */
-  lastInput = [];
-  /** @type {{t: number, pairs: string[]}[]} */
+  /** @type {Input[][]} By node. */
+  inputs = Array.from({length: story.nodes}, () => []);
+  /** @type {Moment[]} When each of the story's steps happens. Empty in a live run. */
+  steps = [];
+  /** @type {(Moment & {pairs: string[]})[]} */
   cuts = [{t: -1, pairs: []}];
-  /** @type {{t: number, node: number, isDown: boolean}[]} */
+  /** @type {(Moment & {node: number, isDown: boolean})[]} */
   outages = [];
   /** @type {Sentence[]} */
   sentences = [];
@@ -97,7 +99,7 @@ class Run {
   logs = [];
   /** @type {Set<string> | undefined} The links of the topology that the nodes were given. */
   topology;
-  /** @type {Map<string, number>} When each link first carried a message. */
+  /** @type {Map<string, Message>} The first message on each link. */
   used = new Map();
   /** @type {any[]} The events so far. */
   lines = [];
@@ -116,6 +118,8 @@ const messageIdOf = ({id, copy}) => (copy ? -id : id);
  * @type {(name: string, id: number) => string}
  */
 const eventKey = (name, id) => `${name} ${id}`;
+/** @type {(event: any, line: number) => string} A fault has no ID, so its line stands in. */
+const keyOf = (event, line) => eventKey(event.event, messageIdOf(event) ?? line);
 /** @type {(message: Message) => number} When a message reaches the end of its link. */
 const dueOf = ({sent, lateBy = 0}) => sent + run.latency + lateBy;
 /** @type {(message: Message) => Message | undefined} */
@@ -126,45 +130,8 @@ const sentMessages = () => run.messages.filter(each => !each.isCopy);
 const isCounter = () => run.workload.endsWith('counter');
 const isTxn = () => run.workload.startsWith('txn');
 const allNodes = () => [...Array(run.nodes).keys()];
-/** @type {(node: number, time: number) => Snapshot} */
-const valuesAt = (node, time) =>
-  run.values[node].findLast(each => each.t <= time) ?? run.values[node][0];
-/** @type {(node: number, time: number) => boolean} */
-const isDownAt = (node, time) =>
-  run.outages.findLast(each => each.node === node && each.t <= time)?.isDown ?? false;
-/** @type {(node: number, time: number) => number} When the node was last killed; -1 if never. */
-const lastKill = (node, time) =>
-  run.outages.findLast(each => each.node === node && each.isDown && each.t <= time)?.t ?? -1;
-/** @type {(time: number) => string[]} */
-const cutsAt = time => run.cuts.findLast(each => each.t <= time)?.pairs ?? [];
-/** @type {(a: number, b: number, time: number) => boolean} */
-const isCutAt = (a, b, time) =>
-  cutsAt(time).some(pair => pair === `${a},${b}` || pair === `${b},${a}`);
-/** @type {(node: number, time: number) => boolean} */
-const hasCutLink = (node, time) =>
-  cutsAt(time).some(pair => pair.split(',').includes(String(node)));
-/** @type {(node: number, time: number) => boolean} */
-const isCutOff = (node, time) =>
-  allNodes().every(other => other === node || isCutAt(node, other, time));
-/** @type {(id: string, time: number) => boolean} Whether a link is set to drop its next message. */
-const isArmedAt = (id, time) => {
-  const step = story.steps.findLast(
-    ({at, link}) => link && at <= time + 1 && linkId(link[0], link[1]) === id,
-  );
-  // A step's time is rounded up to a whole millisecond.
-  return (
-    step !== undefined &&
-    !run.messages.some(
-      ({from, to, sent, fate}) =>
-        fate === 'loss' && sent > step.at - 1 && sent <= time && linkId(from, to) === id,
-    )
-  );
-};
 /** @type {(message: Message) => boolean} */
 const isDropped = ({fate}) => fate !== '' && fate !== 'arrived';
-/** @type {(message: Message, time: number) => boolean} Whether it waits for a node that is down. */
-const isQueuedAt = (message, time) =>
-  dueOf(message) <= time && message.end > time && isDownAt(message.to, time);
 /**
  * Whether a user's node resent it in less than a round trip.
  * @type {(message: Message) => boolean}
@@ -199,7 +166,8 @@ const findOriginal = message => {
   // The star's deltas shrink as acks arrive, so their offsets show what is new. A restart resets
   // those.
   const isInStream = isStarDelta(body);
-  const key = `${from} ${to} ${isInStream ? lastKill(from, sent) : `${asText(body.type)} ${phrase}`}`;
+  const content = isInStream ? lastKill(from, asOf(sent)) : `${asText(body.type)} ${phrase}`;
+  const key = `${from} ${to} ${content}`;
   const last = run.byContent.get(key);
   run.byContent.set(key, message);
   return isInStream && last && streamEndOf(message) > streamEndOf(last) ? undefined : last;
@@ -242,7 +210,7 @@ const addMessage = (at, id, from, to, body) => {
   run.messages.push(message);
   run.byId.set(id, message);
   const link = linkId(from, to);
-  if (!run.used.has(link)) run.used.set(link, at);
+  if (!run.used.has(link)) run.used.set(link, message);
   if (!run.firstByLabel.has(`${link} ${message.label}`))
     run.firstByLabel.set(`${link} ${message.label}`, message);
   tell(at, describeSending(message), {message, key: eventKey('send', id)});
@@ -285,6 +253,23 @@ const addSend = (at, {id, message: {src, dest, body}}) => {
   return from >= 0 && from !== SERVICE && addReply(at, Number(dest.slice(1)), from, body);
 };
 
+/** @type {(at: number, node: number) => Moment} When the change that a poll shows took place. */
+const dateSnapshot = (at, node) => {
+  // A poll sees a change up to 200 ms after the message that caused it. A transcript's times are
+  // exact.
+  const last = run.inputs[node].at(-1);
+  if (!last || at - last.t > (run.hasTranscript ? 0 : 250)) return {t: at};
+  // `valuesOf` finds the input behind each value.
+  if (run.workload === 'broadcast') return {t: last.t};
+
+  // A counter changes with each of an instant's updates in turn.
+  const updates = run.inputs[node].filter(
+    each => isCounter() && each.t === at && each.items.length,
+  );
+  const next = updates.find(({key}) => !run.values[node].some(each => each.key === key));
+  return {t: last.t, key: (next ?? last).key};
+};
+
 /** @type {(at: number, event: any) => void} */
 const addSnapshot = (at, {node, values}) => {
   run.responsive.add(node);
@@ -292,12 +277,14 @@ const addSnapshot = (at, {node, values}) => {
   // The final polls may return a log in several parts.
   if (run.isInferred && run.isOver)
     run.finalReads.set(node, (values = [...(run.finalReads.get(node) ?? []), ...values]));
-  // A poll sees a change up to 200 ms after the message that caused it. A transcript's times are
-  // exact.
-  const input = run.lastInput[node];
-  run.values[node].push(
-    input && at - input.t <= (run.hasTranscript ? 0 : 250) ? {...input, values} : {t: at, values},
-  );
+
+  // What a node wrote just before it was killed may be recorded afterwards, even after a restart in
+  // the same instant. Only hubcast's transcript runs one event at a time.
+  const snapshots = run.values[node];
+  const kill = run.outages.find(each => each.node === node && each.isDown && each.t === at);
+  const isLate = kill && !(isHubcast && run.hasTranscript);
+  const place = isLate ? snapshots.findIndex(({key}) => key === kill.key) : snapshots.length;
+  snapshots.splice(place, 0, {...dateSnapshot(at, node), values});
 };
 
 /** @type {(topology: Record<string, string[]>) => Set<string>} */
@@ -336,6 +323,7 @@ const addLines = lines => {
     // A warm cluster gets its first values before the story begins.
     if (!(at >= 0) && event.event !== 'values') continue;
     const known = run.byId.get(messageIdOf(event));
+    const key = keyOf(event, run.lines.length - 1);
     switch (event.event) {
       case 'send':
         if (!addSend(at, event)) continue;
@@ -343,15 +331,15 @@ const addLines = lines => {
       case 'recv':
         if (!known) continue;
         [known.end, known.fate] = [at, 'arrived'];
-        run.lastInput[known.to] = {t: at, key: eventKey('recv', known.id)};
-        inferValues(at, known.to, known.body);
+        if (known.to !== SERVICE)
+          addInput(known.to, {t: at, key, items: known.payload}, known.body);
         if (Math.max(known.from, known.to) < SERVICE)
-          tell(at, describeArrival(known), {message: known, key: eventKey('recv', known.id)});
+          tell(at, describeArrival(known), {message: known, key});
         break;
       case 'drop':
         if (!known) continue;
         [known.end, known.fate] = [at, event.why];
-        tell(at, describeDrop(known), {message: known, key: eventKey('drop', known.id)});
+        tell(at, describeDrop(known), {message: known, key});
         break;
       case 'delay':
       case 'duplicate':
@@ -361,21 +349,22 @@ const addLines = lines => {
         addSnapshot(at, event);
         break;
       case 'cut':
-        run.cuts.push({t: at, pairs: event.src_dest.map(String)});
+        run.cuts.push({t: at, key, pairs: event.src_dest.map(String)});
         break;
       case 'heal':
-        run.cuts.push({t: at, pairs: []});
+        run.cuts.push({t: at, key, pairs: []});
         break;
       case 'kill':
       case 'start':
         for (const node of event.nodes) {
-          run.outages.push({t: at, node, isDown: event.event === 'kill'});
-          if (event.event === 'kill') run.values[node].push({t: at, values: []});
+          run.outages.push({t: at, key, node, isDown: event.event === 'kill'});
+          if (event.event === 'kill') run.values[node].push({t: at, key, values: []});
           tell(
             at,
             event.event === 'kill'
               ? `n${node} is killed and loses its memory`
               : `n${node} restarts`,
+            {key},
           );
         }
         break;
@@ -397,51 +386,4 @@ const resetRun = (hasTranscript = false) => {
   if (!hasTranscript)
     run.sentences = story.captions.map(([at, words]) => ({at, words, isCaption: true}));
   shownEvent = null;
-};
-
-/**
- * What the transcript's marks say has happened to a message or a request.
- * @type {Record<string, string>}
- */
-const EVENT_OF_MARK = {'@': 'send', o: 'send', '*': 'recv', x: 'drop', '~': 'queue'};
-
-/** @type {(recording: Recording) => void} Replaces the run with a complete recording. */
-const loadRun = ({lines, sentences}) => {
-  resetRun(sentences.length > 0);
-  if (!lines.some(line => line.event === 'begin')) run.zero = 0;
-  addLines(lines);
-  run.sleeps = findSleeps(lines);
-  /**
-   * Decisions to send, by time and link. The message replaces its decision.
-   * @type {Map<string, Sentence>}
-   */
-  const decisions = new Map();
-  const [sent, untold] = [sentMessages(), [...run.requests]];
-  for (const {at, mark, message: index, isCopy, words} of sentences) {
-    const first = index === null ? undefined : sent[index];
-    const message = first && isCopy ? copyOf(first) : first;
-    const request = mark === '@' && untold[0]?.t === at / 1000 ? untold.shift() : undefined;
-    const subject = message ?? request;
-    const sentence = {
-      at: at / 1000,
-      message,
-      request,
-      key: subject && eventKey(EVENT_OF_MARK[mark], subject.id),
-      isCaption: mark === ' ',
-      words,
-    };
-
-    const decided = message ? null : words.match(DECISION_TO_SEND);
-    if (decided) decisions.set([at, decided[1], decided[2]].join(), sentence);
-    if (message) {
-      const key = [at, message.from, message.to].join();
-      const decision = mark === 'o' ? decisions.get(key) : undefined;
-      if (decision && decisions.delete(key))
-        run.sentences.splice(run.sentences.lastIndexOf(decision), 1);
-      sentence.words = rewordTranscript(message, mark, decision?.words ?? words);
-    }
-    run.sentences.push(sentence);
-  }
-  sortByTime(run.sentences);
-  run.end = Math.max(run.end, run.sentences.at(-1)?.at ?? 0);
 };

@@ -49,7 +49,7 @@ const drawEnd = (node, counts, waits) =>
     'div',
     {class: 'end'},
     html('b', {}, `n${node}: `),
-    isDownAt(node, t) ? 'down' : counts,
+    isDown(node) ? 'down' : counts,
     ...Object.entries(waits).flatMap(([words, since]) =>
       since === undefined
         ? []
@@ -78,7 +78,7 @@ const drawStream = (from, to) => {
   const edges = findCellEdges(sender, receiver.received);
   const cells = edges.slice(1).map((end, index) => drawCell(sender, edges[index], end));
   const mark = html('div', {class: 'mark'}, html('span', {}, `\u25b2 n${to}`));
-  if (!isDownAt(to, t)) cells.splice(edges.indexOf(receiver.received), 0, mark);
+  if (!isDown(to)) cells.splice(edges.indexOf(receiver.received), 0, mark);
 
   const facts = html(
     'div',
@@ -122,12 +122,13 @@ const drawStreams = () => {
     );
   $('linklabel').hidden = run.nodes <= MAX_NODES_WITH_ALL_STREAMS || !hasStreams();
 
-  const {at = 0, reason} = run.streams?.contradiction ?? {};
+  const {t: at = 0, reason} = run.streams?.contradiction ?? {};
   setText(
     $('nostreams'),
     hasStreams()
       ? ''
-      : `No streams are shown from ${seconds(at)} on, because they follow from the star's rules. ${reason}.`,
+      : `No streams are shown from ${seconds(at)} on, ` +
+          `because they follow from the star's rules. ${reason}.`,
   );
   const leaves = hasStreams() ? findShownLeaves() : [];
   $('rows').replaceChildren(...leaves.flatMap(leaf => [drawStream(0, leaf), drawStream(leaf, 0)]));

@@ -1,10 +1,10 @@
-// Derives the state of the star's links from the recording, by the rules of `src/star.rs`.
+// Derives the state of the star's links from the recording, by the rules of `src/star/link.rs`.
 //
 // A node's inputs decide the offset, values and ack of its next delta, so each delta checks the
 // derived state. Nothing here knows when a delta is due: an edited star may have other timers.
 
 /**
- * @typedef {object} Link One node's side of a link, as in `src/star.rs`.
+ * @typedef {object} Link One node's side of a link, as in `src/star/link.rs`.
  * @property {number[]} values Its stream. All states of a side share this list, which only grows.
  * @property {number} length How many of those it has queued so far.
  * @property {number} acked
@@ -20,7 +20,7 @@
  *   recording and its `eventKey`.
  * @typedef {{cause: Cause, link: Link, input?: (link: Link) => Link}} Change A new state, and the
  *   input that led to it, if any.
- * @typedef {{node: number, value: number, at: number, reply: any}} Broadcast
+ * @typedef {{id: number, node: number, value: number, at: number, reply: any}} Broadcast
  */
 
 /**
@@ -40,14 +40,14 @@ const neighboursOf = node => (node === 0 ? allNodes().slice(1) : [0]);
 const isSpokeDelta = (from, to, body) =>
   isStarDelta(body) && (from === 0) !== (to === 0) && Math.max(from, to) < SERVICE;
 
-/** @type {(link: Link, at: number) => Link} As in `add_value`. */
+/** @type {(link: Link, at: number) => Link} As in `Link::queue`. */
 const afterQueueing = (link, at) => ({
   ...link,
   length: link.length + 1,
   unsentSince: link.unsentSince ?? at,
 });
 
-/** @type {(link: Link, at: number, delta: Delta) => Link} As in `handle_delta`. */
+/** @type {(link: Link, at: number, delta: Delta) => Link} As in `Link::receive`. */
 const afterReceiving = (link, at, {offset, values, ack}) => {
   const acked = link.acked < ack && ack <= link.sent ? ack : link.acked;
   return {
@@ -59,7 +59,7 @@ const afterReceiving = (link, at, {offset, values, ack}) => {
   };
 };
 
-/** @type {(link: Link, at: number) => Link} As in `end_turn`. */
+/** @type {(link: Link, at: number) => Link} As in `Link::transmit`. */
 const afterSending = (link, at) => ({
   ...link,
   sent: link.length,
@@ -82,7 +82,7 @@ const describeDelta = ({offset, values, ack}) =>
 class Streams {
   /** @type {Change[][][]} The history of each side of each link, by node and neighbour. */
   changes = allNodes().map(() => allNodes().map(() => []));
-  /** @type {{at: number, reason: string} | undefined} */
+  /** @type {Moment & {reason: string} | undefined} */
   contradiction;
   /**
    * `firstSend` began its latest turn.
@@ -111,10 +111,7 @@ class Streams {
     for (const node of allNodes()) this.clear({at: -Infinity, line: -1, key: ''}, node);
 
     for (const [line, event] of lines.entries()) {
-      this.handleEvent(
-        {at: timeOf(event), line, key: eventKey(event.event, messageIdOf(event))},
-        event,
-      );
+      this.handleEvent({at: timeOf(event), line, key: keyOf(event, line)}, event);
       if (this.contradiction) break;
     }
   }
@@ -144,7 +141,7 @@ class Streams {
   handleMessage(cause, event) {
     const {src, dest, body} = event.message;
     const [from, to] = [indexOf(src), indexOf(dest)];
-    if (from < 0) return this.handleRequest(cause, to, event.message);
+    if (from < 0) return this.handleRequest(cause, to, event);
     if (to < 0) return this.handleReply(cause, from, event);
     if (!isSpokeDelta(from, to, body))
       return this.contradict(
@@ -162,9 +159,9 @@ class Streams {
    * Only the reply shows whether a node took a value, and when.
    * @param {Cause} cause
    * @param {number} node
-   * @param {any} message
+   * @param {any} event
    */
-  handleRequest(cause, node, {src, body}) {
+  handleRequest(cause, node, {id, message: {src, body}}) {
     const reply = this.replies.get(`${src} ${asText(body.msg_id)}`);
     if (body.type !== 'broadcast' || !reply || !this.nodes[node]) return;
 
@@ -172,7 +169,7 @@ class Streams {
     const isPrompt =
       phase === 'starting' || (phase === 'up' && timeOf(reply) - cause.at <= this.readTime);
     if (isPrompt) this.addValue(cause, node, body.message);
-    else this.unread.add({node, value: body.message, at: cause.at, reply});
+    else this.unread.add({id, node, value: body.message, at: cause.at, reply});
   }
 
   /** @param {Cause} cause @param {number} node @param {any} reply */
@@ -187,7 +184,7 @@ class Streams {
     for (const request of [...this.unread].filter(isRead)) {
       this.unread.delete(request);
       if (this.nodes[request.node].phase === 'up')
-        this.addValue(cause, request.node, request.value);
+        this.addValue({...cause, key: eventKey('recv', request.id)}, request.node, request.value);
     }
   }
 
@@ -259,8 +256,8 @@ class Streams {
   }
 
   /** @param {Cause} cause @param {string} reason */
-  contradict({at}, reason) {
-    this.contradiction = {at: Math.max(0, at), reason};
+  contradict({at, key}, reason) {
+    this.contradiction = {t: Math.max(0, at), key, reason};
   }
 }
 
@@ -280,7 +277,7 @@ const deriveStreams = lines => {
 };
 
 /** @type {() => boolean} Whether the streams are known at the time on screen. */
-const hasStreams = () => isStar() && t < (run.streams?.contradiction?.at ?? Infinity);
+const hasStreams = () => isStar() && !hasHappened(run.streams?.contradiction);
 
 /**
  * A node's side of a link at the step on screen, or `before` the event with that key.
@@ -289,7 +286,7 @@ const hasStreams = () => isStar() && t < (run.streams?.contradiction?.at ?? Infi
 const findLink = (node, peer, before) => {
   const changes = run.streams?.changes[node][peer] ?? [];
   const next = changes.findIndex(
-    ({cause}) => cause.key === before || !hasHappened(cause.at, cause.key),
+    ({cause}) => cause.key === before || !hasHappened({t: cause.at, key: cause.key}),
   );
   return changes.at(next < 0 ? -1 : next - 1)?.link ?? newLink();
 };

@@ -9,20 +9,22 @@ const cell = (text, isMarked) => html('td', isMarked ? {class: 'has'} : {}, text
 const tableRow = (name, cells, result) =>
   html('tr', {}, html('th', {}, ...name), ...cells, html('td', {class: 'result'}, result));
 /** @type {(at: number) => boolean} Whether what was sent then has had its time to spread. */
-const isOverdue = at => t - at > 3 * run.latency || (!DATA.isLive && t >= run.end);
+const isOverdue = at => t - at > 3 * run.latency || (!DATA.isLive && isAtEnd());
 
 /** The sum of the increments that have been acknowledged so far. */
 const expectedSum = () =>
-  run.requests.filter(each => each.confirmed <= t).reduce((sum, each) => sum + each.delta, 0);
+  run.requests
+    .filter(each => hasHappened(each.confirmed))
+    .reduce((sum, each) => sum + each.delta, 0);
 
 /** @type {(given: ClientRequest[]) => HTMLElement[]} */
 const sumRow = given => {
   const sum = expectedSum();
   const sums = allNodes().map(node =>
-    isDownAt(node, t) ? '\u2013' : (valuesAt(node, t).values[0] ?? (run.isInferred ? '?' : 0)),
+    isDown(node) ? '\u2013' : (valuesOf(node).values[0] ?? (run.isInferred ? '?' : 0)),
   );
   const wrong = sums.findIndex(each => typeof each === 'number' && each !== sum);
-  const last = given.findLast(each => each.kind === 'add' && each.confirmed <= t);
+  const last = given.findLast(each => each.kind === 'add' && hasHappened(each.confirmed));
   const result =
     wrong < 0
       ? sums.includes(sum) && !sums.includes('?')
@@ -47,7 +49,9 @@ const txnRows = given =>
       [`T${index}`],
       [
         cell(`n${node}`),
-        cell(describeTxn(txn, confirmed <= t) + (confirmed <= t ? '' : ' (no reply)')),
+        cell(
+          describeTxn(txn, hasHappened(confirmed)) + (hasHappened(confirmed) ? '' : ' (no reply)'),
+        ),
       ],
       whyButton(`T${index}`),
     ),
@@ -58,7 +62,9 @@ const txnRows = given =>
  * @type {(node: number, value: number) => number | undefined}
  */
 const firstHad = (node, value) =>
-  run.values[node].find(each => each.t <= t && each.values.includes(value))?.t;
+  [...run.values[node].filter(hasHappened), valuesOf(node)].find(each =>
+    each.values.includes(value),
+  )?.t;
 
 /** @type {(given: ClientRequest[]) => HTMLElement[]} */
 const valueRows = given =>
@@ -68,7 +74,7 @@ const valueRows = given =>
     .map(({t: at, value, kind, offset, confirmed}) => {
       // A node that is down neither has a value nor is missing it.
       const has = allNodes().map(node =>
-        isDownAt(node, t) ? null : valuesAt(node, t).values.includes(value),
+        isDown(node) ? null : valuesOf(node).values.includes(value),
       );
       const last = Math.max(
         ...allNodes()
@@ -86,12 +92,14 @@ const valueRows = given =>
         each === null ? cell('\u2013') : cell(each ? '\u25cf' : '\u25cb', each),
       );
       const slot =
-        offset !== undefined && confirmed <= t ? [' ', html('small', {}, `offset ${offset}`)] : [];
+        offset !== undefined && hasHappened(confirmed)
+          ? [' ', html('small', {}, `offset ${offset}`)]
+          : [];
       return tableRow([String(value), ...slot], cells, result);
     });
 
 const drawTable = () => {
-  const given = run.requests.filter(each => each.t <= t);
+  const given = pastRequests();
   const rows = isTxn() ? txnRows(given).slice(-8) : isCounter() ? sumRow(given) : valueRows(given);
   const head = isTxn()
     ? []

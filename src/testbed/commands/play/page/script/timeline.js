@@ -28,11 +28,11 @@ const drawTimeline = () => {
   /** @type {(kind: string, d: string) => SVGElement} */
   const path = (kind, d) => draw('path', {class: kind, d});
   const parts = lanes.map(node =>
-    path(isDownAt(node, t) ? 'lane down' : 'lane', `M${GUTTER} ${y(node)}H${right}`),
+    path(isDown(node) ? 'lane down' : 'lane', `M${GUTTER} ${y(node)}H${right}`),
   );
 
   const visible = run.messages
-    .filter(each => each.sent <= t && dueOf(each) >= start)
+    .filter(each => isSent(each) && dueOf(each) >= start)
     .slice(-MAX_LINES);
   for (const message of visible) {
     const {from, to, sent, end, fate} = message;
@@ -42,15 +42,15 @@ const drawTimeline = () => {
     );
     const share = Math.min(1, (t - sent) / duration);
     const tip = `${x(sent + duration * share)} ${y(from) + (y(to) - y(from)) * share}`;
-    const isLost = isDropped(message) && end <= t;
+    const isLost = isDropped(message) && isSettled(message);
     parts.push(path(isLost ? 'lost dashed' : colourOf(message), `M${x(sent)} ${y(from)}L${tip}`));
     // The cross is on the lane of the node that missed the message.
     if (isLost && share === 1) parts.push(path('lost cross', `M${tip}m-4 -4l8 8m0 -8l-8 8`));
     if (tagOf(message) && share === 1 && gap >= 18)
       parts.push(draw('text', {class: 'tag', x: x(sent + duration) + 6, y: y(to)}, tagOf(message)));
   }
-  for (const {t: at, node} of run.requests)
-    if (at >= start && at <= t) parts.push(draw('circle', {r: 4.5, cx: x(at), cy: y(node)}));
+  for (const {t: at, node} of pastRequests())
+    if (at >= start) parts.push(draw('circle', {r: 4.5, cx: x(at), cy: y(node)}));
   parts.push(path('now', `M${x(t)} 0V${bottom}`));
 
   // The names cover the messages that were sent before the window.

@@ -10,15 +10,16 @@ const describeAttempts = (messages, node, what) => {
   const senders = [...new Set(messages.map(each => nameOf(each.from)))];
   const count =
     messages.length === 1 ? 'once, at' : `${messages.length} times so far, most recently at`;
-  const dropped = messages.filter(each => isDropped(each) && each.end <= t).length;
-  let fate = isDownAt(node, t) ? `is queued until n${node} restarts` : 'is still in flight';
-  if (last.end <= t)
+  const dropped = messages.filter(each => isDropped(each) && isSettled(each)).length;
+  let fate = isDown(node) ? `is queued until n${node} restarts` : 'is still in flight';
+  if (isSettled(last))
     fate = isDropped(last)
       ? `did not arrive: ${describeDropReason(last)}`
       : `arrived at ${seconds(last.end)}`;
-  const earlier = dropped - Number(isDropped(last) && last.end <= t);
+  const earlier = dropped - Number(isDropped(last) && isSettled(last));
   return (
-    `${listOf(senders)} sent ${what} to n${node} ${count} ${seconds(last.sent)}. That message ${fate}.` +
+    `${listOf(senders)} sent ${what} to n${node} ${count} ${seconds(last.sent)}. ` +
+    `That message ${fate}.` +
     (earlier ? ` ${plural(earlier, 'earlier one')} ${earlier === 1 ? 'was' : 'were'} dropped.` : '')
   );
 };
@@ -28,34 +29,35 @@ const describeFaults = () =>
   allNodes()
     .flatMap(node => {
       const name = node === 0 && hasHub() ? 'The hub, n0,' : `n${node}`;
-      if (isDownAt(node, t)) return [`${name} has been down since ${seconds(lastKill(node, t))}.`];
-      return isCutOff(node, t) ? [`${name} is cut off.`] : [];
+      if (isDown(node)) return [`${name} has been down since ${seconds(lastKill(node))}.`];
+      return isCutOff(node) ? [`${name} is cut off.`] : [];
     })
     .slice(0, 4);
 
 /** @type {(value: number) => number[]} The running nodes that do not have a value. */
 const findMissing = value =>
-  allNodes().filter(node => !isDownAt(node, t) && !valuesAt(node, t).values.includes(value));
+  allNodes().filter(node => !isDown(node) && !valuesOf(node).values.includes(value));
 
 /** @type {(value: number) => string} */
 const explainValue = value => {
   const missing = findMissing(value);
   if (!missing.length) {
-    const running = allNodes().filter(node => !isDownAt(node, t));
+    const running = allNodes().filter(node => !isDown(node));
     const times = running.map(node => firstHad(node, value) ?? 0);
     const last = Math.max(...times);
     return running.length
-      ? `Every running node has ${value}. It reached n${running[times.indexOf(last)]} last, at ${seconds(last)}.`
+      ? `Every running node has ${value}. ` +
+          `It reached n${running[times.indexOf(last)]} last, at ${seconds(last)}.`
       : 'All nodes are down.';
   }
   const [reasons, unsent] = /** @type {string[][]} */ ([[], []]);
   for (const node of missing) {
-    const killed = lastKill(node, t);
+    const killed = lastKill(node);
     const wasLost = (firstHad(node, value) ?? Infinity) <= killed;
     const attempts = sentMessages().filter(
       each =>
         each.to === node &&
-        each.sent <= t &&
+        isSent(each) &&
         each.payload.includes(value) &&
         (!wasLost || each.end > killed),
     );
@@ -78,13 +80,14 @@ const explainValue = value => {
 
 /** @type {(node: number) => string} */
 const explainSum = node => {
-  const since = run.requests.findLast(each => each.kind === 'add' && each.confirmed <= t)?.t ?? 0;
+  const since =
+    run.requests.findLast(each => each.kind === 'add' && hasHappened(each.confirmed))?.t ?? 0;
   const attempts = sentMessages().filter(
-    each => each.to === node && each.sent >= since && each.sent <= t && each.payload.length,
+    each => each.to === node && each.sent >= since && isSent(each) && each.payload.length,
   );
-  const killed = lastKill(node, t) < 0 ? '' : ` It was killed at ${seconds(lastKill(node, t))}.`;
+  const killed = lastKill(node) < 0 ? '' : ` It was killed at ${seconds(lastKill(node))}.`;
   return [
-    `n${node} has ${valuesAt(node, t).values[0] ?? 0} instead of ${expectedSum()}.${killed}`,
+    `n${node} has ${valuesOf(node).values[0] ?? 0} instead of ${expectedSum()}.${killed}`,
     ...describeFaults(),
     `The last increment was at ${seconds(since)}.`,
     describeAttempts(attempts, node, 'an update'),
@@ -94,8 +97,8 @@ const explainSum = node => {
 /** @type {(request: ClientRequest) => string} */
 const explainTxn = ({node, t: at, txn, confirmed}) =>
   `A client sent it to n${node} at ${seconds(at)}. ` +
-  (confirmed <= t
-    ? `n${node} replied at ${seconds(confirmed)}: ${describeTxn(txn, true)}.`
+  (confirmed && hasHappened(confirmed)
+    ? `n${node} replied at ${seconds(confirmed.t)}: ${describeTxn(txn, true)}.`
     : `n${node} has not replied yet.`);
 
 /**
@@ -114,9 +117,9 @@ const explain = async item => {
   /** @type {(node: number) => boolean} */
   const isPending = node =>
     isHubcast ||
-    hasCutLink(node, t) ||
-    run.messages.some(each => each.to === node && each.payload.length && each.end > t);
-  if ((t < run.end && !isFollowing) || missing.some(isPending)) return soFar;
+    hasCutLink(node) ||
+    run.messages.some(each => each.to === node && each.payload.length && !isSettled(each));
+  if ((!isAtEnd() && !isFollowing) || missing.some(isPending)) return soFar;
   const faults = missing.length ? describeFaults() : [];
   /** @type {string | undefined} */
   const text = DATA.whys ? DATA.whys[item] : (await ask(`why/${item}`)).text;
@@ -146,7 +149,7 @@ const showDetails = (title, text, message) => {
         ).replace(/\n */g, ' ')
       : '',
   );
-  $('mishaps').hidden = !message || !canDisturb(message) || message.sent > t || message.end <= t;
+  $('mishaps').hidden = !message || !canDisturb(message) || !isSent(message) || isSettled(message);
   for (const [id, action] of Object.entries({drop, delay, duplicate}))
     $(id).onclick = () => message && action(message);
   $('details').hidden = false;

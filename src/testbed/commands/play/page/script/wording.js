@@ -151,7 +151,10 @@ const describeSending = message => {
     message,
   );
   if (!original || !isPremature(message)) return sentence;
-  return `${sentence}${message.numbers && ','} after ${Math.round(sent - original.sent)} ms, before a reply could arrive: a round trip takes ${2 * run.latency} ms here`;
+  return (
+    `${sentence}${message.numbers && ','} after ${Math.round(sent - original.sent)} ms, ` +
+    `before a reply could arrive: a round trip takes ${2 * run.latency} ms here`
+  );
 };
 /**
  * What the story does to a message, to follow the sentence about its sending.
