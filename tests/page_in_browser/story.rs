@@ -10,9 +10,9 @@ pub fn check_story(page: &mut Page) {
         "drawn().then(() => $('say').textContent.startsWith('Two values.') && !isPlaying || $('say').textContent)",
     );
     page.press("ArrowRight");
-    page.press("PageDown");
+    page.press("ArrowRight");
     page.check(
-        "the keys for the right and the next page show the next event",
+        "the right arrow shows the next event",
         "until(() => $('say').textContent.startsWith('n1 sends the value 11 to n0'))",
     );
     page.press("ArrowLeft");

@@ -44,6 +44,87 @@ fn playback_holds_at_every_caption() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
+fn a_clicker_moves_by_captions_and_never_pauses_or_rewinds() {
+    let page = &mut Page::start();
+    let session = open_session(page, "--bin star");
+    // The message is so slow that playback gets nowhere by itself.
+    page.eval(r"openStory('latency 5000\n0 say A\n0 broadcast n1 11\n4000 say B\n')");
+    for (key, state) in [
+        ("PageDown", "Pause 1 / 2"),
+        ("PageDown", "Continue 2 / 2"),
+        ("PageDown", "Pause 2 / 2"),
+        ("PageDown", "Replay 2 / 2"),
+        ("PageDown", "Replay 2 / 2"),
+        ("PageUp", "Continue 2 / 2"),
+        ("PageUp", "Continue 1 / 2"),
+        ("PageUp", "Continue 1 / 2"),
+    ] {
+        page.press(key);
+        page.check(
+            &format!("{key} leads to {state}"),
+            &format!("$('play').innerText + ' ' + $('number').innerText === '{state}'"),
+        );
+    }
+
+    page.eval(r"openStory('0 broadcast n1 11\n').then(rewind)");
+    for (key, step) in [("PageDown", 1), ("PageUp", 0)] {
+        page.press(key);
+        let has_stepped = format!("!isPlaying && currentEvent() === {step}");
+        page.check(&format!("without captions, {key} steps"), &has_stepped);
+    }
+    close_session(page, session);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_drop_plays_as_slowly_as_a_delivery() {
+    let page = &mut Page::start();
+    let session = open_session(page, "--bin star");
+    page.check(
+        "both take a second, even after a long silence",
+        r"openStory('9000 lose n1 n0\n9000 broadcast n1 11\n').then(() => {
+            const times = Array.from({length: 400}, () => (advance(17), t));
+            const frames = run.messages.slice(0, 2).map(each => times.filter(at => each.sent <= at && at < dueOf(each)).length);
+            return frames.every(count => Math.abs(count - 1000 / 17) < 2) || frames;
+          })",
+    );
+    close_session(page, session);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_change_ends_the_caption_until_it_is_undone() {
+    let page = &mut Page::start();
+    let session = open_session(page, "--bin star");
+    page.eval(r"openStory('0 broadcast n1 11\n50 say All is well.\n').then(showNextCaption)");
+    for change in [
+        "toggleNode(1)",
+        "drop(run.messages[0])",
+        "(editor.value += '60 kill n0', editor.onchange())",
+    ] {
+        page.check(
+            &format!("{change}: the caption goes, but stays in the past, and Undo restores it"),
+            &format!(
+                "(async () => {{
+                   const shown = [];
+                   for (const action of [() => {change}, togglePlaying, showPreviousCaption, () => goTo(300), undo]) {{
+                     await action();
+                     await drawn();
+                     shown.push(all('.headline')[0].innerText.includes('All is well.'));
+                   }}
+                   return shown.join() === 'false,false,true,false,true' && t === 50 || shown;
+                 }})()"
+            ),
+        );
+    }
+    close_session(page, session);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
 fn undo_returns_to_the_step_before_an_experiment() {
     const IS_RESTORED: &str = "until(() => story.text === DATA.initial).then(drawn)
         .then(() => currentEvent() === 1 && !$('restore').checkVisibility())";

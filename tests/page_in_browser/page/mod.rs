@@ -265,6 +265,7 @@ impl Page {
             "ArrowRight" => (39, ""),
             "ArrowLeft" => (37, ""),
             "." => (190, "."),
+            "PageUp" => (33, ""),
             "PageDown" => (34, ""),
             "z" => (b'Z', ""),
             one => (one.as_bytes()[0], one),

@@ -31,8 +31,15 @@ const submit = text => change('story', () => text);
 const openStory = async text => {
   if (!(await submit(text))) return;
   editor.scrollTop = 0;
-  discards = [];
+  interruptions = [];
   playFromStart();
+};
+
+/** Applies an edit by hand. Processes get it only with "Rerun". */
+const applyEdit = async () => {
+  const interruption = newInterruption();
+  if (DATA.isLive) interruptions = [];
+  else if (await submit(editor.value)) interruptions = captionsSoFar().length ? [interruption] : [];
 };
 
 /**
@@ -45,15 +52,15 @@ const actAt = async (at, step, needsReplay = false) => {
     !needsReplay && (isFollowing || isUpToDate()),
     Math.round(at * 1000),
   ];
-  const discard = {t: stepEnd ?? t, shownEvent, depth: 0, count: 0};
+  const interruption = newInterruption();
   const isDone = await change('step', () => {
-    [discard.depth, discard.count] = [versions.length, story.steps.length + 1];
+    [interruption.depth, interruption.count] = [versions.length, story.steps.length + 1];
     return `${wasFollowing ? 'now' : micros} ${step()}\n${editor.value}`;
   });
   if (!isDone) return;
 
-  discard.count -= story.steps.length;
-  if (discard.count > 0) discards.push(discard);
+  interruption.count -= story.steps.length;
+  if (interruption.count > 0 || currentCaption()) interruptions.push(interruption);
   editor.scrollTop = editor.scrollHeight;
   if (wasFollowing) follow();
   else [t, stepEnd] = [Math.max(t, Math.ceil(micros / 1000) + 0.001), null];

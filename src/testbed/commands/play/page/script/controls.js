@@ -37,8 +37,8 @@ const KEYS = {
   ' ': togglePlaying,
   ArrowRight: stepForward,
   ArrowLeft: stepBack,
-  PageDown: stepForward,
-  PageUp: stepBack,
+  PageDown: () => (hasHolds() ? moveOn() : stepForward()),
+  PageUp: () => (hasHolds() ? showPreviousCaption() : stepBack()),
   t: () => setPresenting(),
   Escape: () => setPresenting(false),
   '[': () => changeSpeed(-1),
@@ -66,7 +66,7 @@ const findKeyAction = event => {
   }
   if (!isSaved && /^\d$/.test(key) && Number(key) < run.nodes) return () => giveValue(Number(key));
   if (event.shiftKey && (key === 'ArrowRight' || key === 'ArrowLeft'))
-    return () => stepToCaption(key === 'ArrowRight');
+    return key === 'ArrowRight' ? showNextCaption : showPreviousCaption;
   return KEYS[key.length > 1 ? key : key.toLowerCase()];
 };
 
@@ -121,10 +121,7 @@ const setUpPlayback = () => {
 };
 
 const setUpEditing = () => {
-  editor.onchange = () => {
-    discards = [];
-    if (!DATA.isLive) submit(editor.value);
-  };
+  editor.onchange = applyEdit;
   $('undo').onclick = undo;
   $('new').onclick = () => openStory(DATA.initial ?? '');
   $('again').onclick = () => openStory(editor.value);

@@ -8,9 +8,17 @@ const POLL_PATIENCE = 3000;
 const isSay = sentence =>
   Boolean(sentence?.isCaption) && story.captions.some(([, text]) => text === sentence?.words);
 
-/** @type {() => Sentence | undefined} The story's last `say` so far. */
-const currentCaption = () =>
-  run.sentences.slice(0, currentEvent() + 1).findLast(each => each.isCaption);
+/** The story's captions, up to the event on screen. */
+const captionsSoFar = () => run.sentences.slice(0, currentEvent() + 1).filter(isSay);
+
+/** @type {() => Sentence | undefined} The last caption, unless the user has interrupted it. */
+const currentCaption = () => {
+  const caption = captionsSoFar().at(-1);
+  const isOver = interruptions.some(
+    each => caption && caption.at <= each.t && hasHappened({t: each.t, isAfter: true}),
+  );
+  return isOver ? undefined : caption;
+};
 
 /** @type {unknown[]} What the list was last drawn from. */
 let listed = [];
@@ -56,14 +64,18 @@ const findHeadline = () => {
   if (isPastEnd && DATA.isLive && !isPlaying)
     return {words: 'Paused. Your nodes are still running.'};
   if (isPastEnd && !DATA.isLive && !isSaved) return {words: describeEnd()};
-  const sentences = run.sentences.slice(0, currentEvent() + 1);
+
+  const caption = currentCaption();
+  const last = run.sentences
+    .slice(0, currentEvent() + 1)
+    .findLast(each => each === caption || !isSay(each));
   // A transcript ends with a summary of its own, and an author's caption has the last word.
-  const needsSummary = isPastEnd && isSaved && !run.hasTranscript && !sentences.at(-1)?.isCaption;
+  const needsSummary = isPastEnd && isSaved && !run.hasTranscript && !last?.isCaption;
   if (needsSummary) return {words: afterShortfalls('The recording stops here.')};
 
   // While the story plays, its last caption stays.
-  const caption = isPlaying || isFollowing ? currentCaption() : undefined;
-  return caption ?? sentences.at(-1) ?? {words: ''};
+  const isCaptionKept = (isPlaying || isFollowing) && !last?.isCaption;
+  return (isCaptionKept && caption) || last || {words: ''};
 };
 
 const drawHeadline = () => {
@@ -73,8 +85,9 @@ const drawHeadline = () => {
   setText($('say'), words);
 
   // A caption stays on screen during its part, above each step.
-  const caption = run.sentences.slice(0, currentEvent() + 1).findLast(isSay)?.words ?? '';
+  const caption = currentCaption()?.words ?? '';
   setText($('caption'), caption === words ? '' : caption);
+  setText($('number'), caption && `${captionsSoFar().length} / ${story.captions.length}`);
   document.body.classList.toggle('captioned', story.captions.length > 0);
   setText($('about'), $('caption').textContent ? '' : story.about);
   $('inspect').style.visibility = message ? 'visible' : 'hidden';

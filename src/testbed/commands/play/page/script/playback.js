@@ -49,7 +49,7 @@ const drawAll = () => {
     run.end,
     run.logs.length,
     story,
-    discards.length,
+    interruptions.length,
     shownEvent,
     isPlaying,
     isFollowing,
@@ -89,20 +89,24 @@ const drawAll = () => {
 };
 
 /**
- * A late message moves only at the start and the end of its way.
+ * A late message moves only at the start and the end of its way. A dropped one takes as long as if
+ * it had arrived.
  * @type {(message: Message) => boolean}
  */
-const isMoving = ({sent, lateBy = 0}) =>
-  [sent, sent + lateBy].some(start => start <= t && t < start + run.latency * 1.4);
+const isMoving = message => {
+  const {sent, lateBy = 0} = message;
+  if (isSettled(message) && t >= dueOf(message)) return false;
+  return [sent, sent + lateBy].some(start => start <= t && t < start + run.latency * 1.4);
+};
 
 /** @type {(elapsed: number) => void} Advances the time on screen after this much real time. */
 const advance = elapsed => {
   let speed = Number(speedMenu.value);
-  const next = run.sentences.find(each => each.at > t + 1e-6)?.at ?? run.end;
+  const next = run.sentences.find(each => each.at > t)?.at ?? run.end;
   const previous = run.sentences.findLast(each => each.at <= t)?.at ?? 0;
-  const isInFlight = run.messages.some(each => !isSettled(each) && isMoving(each));
-  // A silence takes at most a second.
-  if (!isInFlight) speed = Math.max(speed, (next - previous) / 1000);
+  // A silence takes at most a second, but the haste must not carry over into what follows it.
+  const haste = Math.min((next - previous) / 1000, (next - t) / Math.max(1, elapsed));
+  if (!run.messages.some(isMoving)) speed = Math.max(speed, haste);
   if (stepEnd !== null) speed = Math.max(speed, (stepEnd - t) / 150, 0.002);
 
   const hold = isPlaying ? findNextHold() : -1;
@@ -169,15 +173,25 @@ const stepForward = () => {
 };
 const stepBack = () => showEvent(Math.max(0, currentEvent() - 1));
 
-/** @type {(isForward: boolean) => void} */
-const stepToCaption = isForward => {
+const showNextCaption = () => {
   const now = currentEvent();
-  const captions = run.sentences.flatMap((each, index) => (each.isCaption ? [index] : []));
-  showEvent(
-    isForward
-      ? (captions.find(index => index > now) ?? run.sentences.length - 1)
-      : (captions.findLast(index => index < now) ?? 0),
-  );
+  const next = run.sentences.findIndex((each, index) => index > now && each.isCaption);
+  showEvent(next < 0 ? run.sentences.length - 1 : next);
+};
+
+/** Goes to the last caption that the page has moved on from. */
+const showPreviousCaption = () => {
+  const caption = captionsSoFar().findLast(each => each !== run.sentences[shownEvent ?? -1]);
+  if (caption) showEvent(run.sentences.indexOf(caption));
+  else rewind();
+};
+
+/** A clicker's forward key continues, or skips the rest of the way to the next caption. */
+const moveOn = () => {
+  if (isFinished()) return;
+  if (!isPlaying) togglePlaying();
+  else if (findNextHold() >= 0) showNextCaption();
+  else t = run.end;
 };
 
 const togglePlaying = () => {

@@ -12,10 +12,10 @@ const resumeSession = () => {
     window.onpagehide = () =>
       sessionStorage.setItem(
         'hubcast-play',
-        JSON.stringify({versions, discards, t, isPlaying, shownEvent}),
+        JSON.stringify({versions, interruptions, t, isPlaying, shownEvent}),
       );
     if (saved?.versions.at(-1) !== story.text) return;
-    ({versions, discards = []} = saved);
+    ({versions, interruptions = []} = saved);
     if (DATA.isLive) follow();
     else ({t, isPlaying, shownEvent = null} = saved);
   } catch {

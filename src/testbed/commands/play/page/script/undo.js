@@ -1,8 +1,8 @@
 // The story's earlier versions, and the way back to them.
 
 /**
- * @typedef {object} Discard An action that discarded later events.
- * @property {number} count How many.
+ * @typedef {object} Interruption A change that discarded later events, or ended a caption.
+ * @property {number} count How many events it discarded.
  * @property {number} depth How many versions there were before it.
  * @property {number} t The time and the step that were on screen.
  * @property {number | null} shownEvent
@@ -10,16 +10,19 @@
 
 /** @type {string[]} The last version is the current one. */
 let versions = [story.text];
-/** @type {Discard[]} Those since the story was opened or edited by hand. */
-let discards = [];
+/** @type {Interruption[]} Those since the story was opened or edited by hand. */
+let interruptions = [];
+
+/** @type {() => Interruption} */
+const newInterruption = () => ({t: stepEnd ?? t, shownEvent, depth: versions.length, count: 0});
 
 /**
- * Keeps only this many versions. If that restores events, it returns to where they were left.
+ * Keeps only this many versions. If that undoes an interruption, it returns to that moment.
  * @type {(depth: number) => Promise<void>}
  */
 const revert = async depth => {
-  const restored = discards.find(each => each.depth >= depth);
-  discards = discards.filter(each => each.depth < depth);
+  const restored = interruptions.find(each => each.depth >= depth);
+  interruptions = interruptions.filter(each => each.depth < depth);
   versions = versions.slice(0, depth);
   if (!(await submit(versions[depth - 1])) || !restored || DATA.isLive) return;
 
@@ -36,7 +39,7 @@ const undo = async () => {
 
 /** Offers to undo the last action that discarded events, and any actions since. */
 const drawDiscard = () => {
-  const last = discards.at(-1);
+  const last = interruptions.findLast(each => each.count > 0);
   $('discard').hidden = !last;
   setText(
     $('discarded'),
