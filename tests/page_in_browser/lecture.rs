@@ -11,7 +11,7 @@ const PROJECTOR: [u32; 2] = [1280, 720];
 const FLAWS: &str = r"nonEmpty(run.sentences).flatMap(({message, words}, step) => {
   showEvent(step);
   drawAll();
-  const parts = all('#caption, #say, #present, #play, #step, #keys, .status text, .pill, .numbers, .role rect, .node .name, .cell b, .mark span, .facts, #lanes, .legend li')
+  const parts = all('#caption, #say, #number, #present, #play, #step, #keys, .status text, .pill, .numbers, .role rect, .node .name, .cell b, .mark span, .facts, #lanes, .legend li')
     .map(each => [each.id || each.parentNode.id || each.textContent, each.getBoundingClientRect()]).filter(([, box]) => box.width && box.height);
   const overlap = (a, b) => a.left + 1 < b.right && b.left + 1 < a.right && a.top + 1 < b.bottom && b.top + 1 < a.bottom;
   const flaws = parts.flatMap(([name, box], index) =>
@@ -72,7 +72,7 @@ fn every_step_of_the_tour_fits_a_projector() {
         "the timeline still shows a drop when its retransmission arrives",
         "goTo(run.messages.find(each => each.original).end); drawAll(); all('#lanes .cross').length === 1",
     );
-    page.eval("showEvent(run.sentences.findIndex(each => each.message?.payload.includes(17)))");
+    page.eval("showEvent(run.sentences.findIndex(each => isSay(each) && each.at > 12800))");
     page.save_viewport("streams");
 
     page.press(" ");

@@ -7,10 +7,10 @@ const contentsOf = node => {
   if (isCounter()) return ['', String(values[0] ?? ''), ''];
   const hasOffsets = isHubcast && run.workload === 'kafka';
   const items = hasOffsets ? values.map((value, offset) => `${offset}:${value}`) : values;
-  const hasWideItems = items.slice(-8).some(item => String(item).length > 2);
+  const hasWideItems = items.slice(-9).some(item => String(item).length > 2);
   const perRow = hasWideItems ? 2 : 3;
-  // The third row is narrower, because the node is round.
-  const last = items.slice(1 - 3 * perRow);
+  // The node is round, so its third row has room for only one wide item.
+  const last = items.slice(hasWideItems ? -5 : -9);
   if (last.length < items.length) last[0] = '\u2026';
   return [0, 1, 2]
     .map(row => last.slice(row * perRow, (row + 1) * perRow).join(' '))
@@ -57,6 +57,7 @@ const drawNodes = () => {
 
     const deadline = findDeadline(node);
     drawRing(group, deadline?.share);
+    $(`status-${node}`).classList.toggle('timed', deadline?.share !== undefined);
     if (deadline) status.push(deadline.words);
     // Elsewhere, the node's "heal" button shows this.
     if (isSaved && hasCutLink(node) && isCutOff(node)) status.push('cut off');

@@ -93,8 +93,10 @@ const addLink = (a, b) => {
   $('links').prepend(link);
 };
 
-/** The height of the row of buttons between a node and its status. */
+/** The height of a node's row of buttons. */
 const TOOL_ROW = isSaved ? 0 : 32;
+/** A simulated star's status labels its ring, so it lies between the node and its buttons. */
+const [STATUS_OFFSET, TOOL_OFFSET] = DATA.program === 'star' ? [0, 27] : [TOOL_ROW, 0];
 /**
  * The room above and below the ring for buttons and status. Only hubcast and recordings have a
  * second line of it.
@@ -123,14 +125,14 @@ const addNode = node => {
     {class: 'node', id: `node-${node}`, transform},
     draw('circle', {class: 'body', r: 48}),
     newRing(),
-    draw('text', {class: 'name', y: -16}, `n${node}`),
-    ...[3, 20, 36].map(y => draw('text', {class: 'has', y})),
+    draw('text', {class: 'name', y: -20}, `n${node}`),
+    ...[-3, 12, 27].map(y => draw('text', {class: 'has', y})),
     draw('g', {class: 'role'}, draw('rect', {y: -58, height: 20, rx: 10}), draw('text', {y: -43})),
   );
   $('nodes').append(group);
   // Messages pass close above a central hub.
-  const top = node === 0 && isHubCentred() ? -102 : -70 - TOOL_ROW;
-  const rows = isLow(node) ? [76 + TOOL_ROW, 93 + TOOL_ROW] : [top, top - 17];
+  const top = node === 0 && isHubCentred() ? -102 : -68 - STATUS_OFFSET;
+  const rows = isLow(node) ? [76 + STATUS_OFFSET, 95 + STATUS_OFFSET] : [top, top - 20];
   $('labels').append(
     draw(
       'g',
@@ -160,7 +162,11 @@ const addButtons = (node, group) => {
     tools.push(['read', `read from n${node}`, () => readFrom(node)]);
   // Links leave a central hub in every direction, so its buttons get a row above the ring.
   const isCentral = node === 0 && isHubCentred();
-  const toolsY = isCentral ? ringTop() / nodeScale() - hubRow() + 20 : isLow(node) ? 74 : -78;
+  const toolsY = isCentral
+    ? ringTop() / nodeScale() - hubRow() + 20
+    : isLow(node)
+      ? 74 + TOOL_OFFSET
+      : -78 - TOOL_OFFSET;
   if (isCentral)
     $('labels').append(
       draw(
