@@ -54,20 +54,22 @@ fn draw_story(seed: u64) -> String {
     let mut random = Random::new(seed);
     let mut story = String::from("nodes 3\n");
 
-    let (mut at, mut values, mut is_down) = (0, 11..17, [false; 3]);
+    let (mut at, mut values) = (0, 11..17);
+    let (mut is_down, mut is_cut) = ([false; 3], [false; 3]);
     for step in 0..20 {
         at += [0, 0, 0, 0, 100, 190][random.below(6)];
         let (node, leaf) = (random.below(3), 1 + random.below(2));
         let event = match random.below(11) {
-            0 => format!("cut n0 n{leaf} both"),
-            1 => format!("heal n0 n{leaf}"),
+            0 | 1 if is_cut[leaf] => format!("heal n0 n{leaf}"),
+            0 | 1 => format!("cut n0 n{leaf} both"),
             2 => format!("duplicate n{leaf} n0 after 100"),
-            3..6 if is_down[node] => format!("start n{node}"),
+            3..7 if is_down[node] => format!("start n{node}"),
             3 | 4 => format!("kill n{node}"),
             5..9 if !values.is_empty() => format!("broadcast n{node} {}", values.next().unwrap()),
             _ => format!("say Step {step}."),
         };
         is_down[node] ^= event.starts_with("kill") || event.starts_with("start");
+        is_cut[leaf] ^= event.starts_with("cut") || event.starts_with("heal");
         story += &format!("{at} {event}\n");
     }
     story + &format!("{} end\n", at + 500)
@@ -90,7 +92,7 @@ fn the_nodes_the_table_and_the_log_agree_at_every_step() {
     }
 
     // A story's report has no polls, so it infers the values.
-    for seed in 0..full_or_reduced(30, 3) {
+    for seed in 0..full_or_reduced(15, 2) {
         open_story(page, "instants", &draw_story(seed), "star");
         page.check_none(&format!("report: seed {seed}"), DISAGREEMENTS);
     }

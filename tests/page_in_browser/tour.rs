@@ -47,8 +47,9 @@ fn playback_holds_at_every_caption() {
 fn a_clicker_moves_by_captions_and_never_pauses_or_rewinds() {
     let page = &mut Page::start();
     let session = open_session(page, "--bin star");
-    // The message is so slow that playback gets nowhere by itself.
-    page.eval(r"openStory('latency 5000\n0 say A\n0 broadcast n1 11\n4000 say B\n')");
+    // Without time, playback gets nowhere by itself.
+    page.eval("window.requestAnimationFrame = draw => setTimeout(draw, 16, 0)");
+    page.eval(r"openStory('0 say A\n0 broadcast n1 11\n50 say B\n')");
     for (key, state) in [
         ("PageDown", "Pause 1 / 2"),
         ("PageDown", "Continue 2 / 2"),
@@ -65,6 +66,10 @@ fn a_clicker_moves_by_captions_and_never_pauses_or_rewinds() {
             &format!("$('play').innerText + ' ' + $('number').innerText === '{state}'"),
         );
     }
+
+    page.eval(r"openStory('0 say A\n0 kill n1\n')");
+    page.press("PageDown");
+    page.check("the rest of the last instant plays too", "isDown(1)");
 
     page.eval(r"openStory('0 broadcast n1 11\n').then(rewind)");
     for (key, step) in [("PageDown", 1), ("PageUp", 0)] {

@@ -155,8 +155,8 @@ pub fn story_as_json(story: &Story) -> String {
     let mut cut = BTreeSet::new();
     for (at, action) in &story.actions {
         let millis = (*at - Instant::ZERO).as_millis();
-        let event = name_event(action, story.nodes, &mut cut);
-        steps.push(step_as_json(millis, action, event));
+        action.change_cuts(story.nodes, &mut cut);
+        steps.push(step_as_json(millis, action, !cut.is_empty()));
         if let Action::Say(text) = action {
             captions.push(format!("[{millis},{}]", string(text)));
         }
@@ -176,31 +176,9 @@ pub fn story_as_json(story: &Story) -> String {
     )
 }
 
-/// Names what a step leaves in the recording for the page to show, and applies the step to the
-/// links that are `cut`.
-fn name_event(
-    action: &Action,
-    nodes: usize,
-    cut: &mut BTreeSet<(usize, usize)>,
-) -> Option<&'static str> {
-    match name_kind(action) {
-        "kill" | "start" => Some("outage"),
-        "cut" | "heal" => {
-            let was_cut = !cut.is_empty();
-            action.change_cuts(nodes, cut);
-            if cut.is_empty() {
-                was_cut.then_some("heal")
-            } else {
-                Some("cut")
-            }
-        }
-        _ if matches!(action, Action::Commit(..) | Action::Committed(..)) => None,
-        _ => action.target_node().map(|_| "request"),
-    }
-}
-
-fn name_kind(action: &Action) -> &'static str {
-    match action {
+/// Returns a step as JSON: `Step` in `basics.js`.
+fn step_as_json(millis: u128, action: &Action, has_cuts: bool) -> String {
+    let kind = match action {
         Action::Say(_) => "say",
         Action::Intercept(step) if step.fault == MessageFault::Lose => "lose",
         Action::Kill(_) => "kill",
@@ -208,14 +186,11 @@ fn name_kind(action: &Action) -> &'static str {
         Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => "cut",
         Action::Heal | Action::HealNode(_) | Action::HealLink(..) => "heal",
         Action::End => "end",
+        // The page does not show these requests.
+        Action::Commit(..) | Action::Committed(_) => "other",
+        _ if action.target_node().is_some() => "request",
         _ => "other",
-    }
-}
-
-/// Returns a step as JSON: `Step` in `basics.js`.
-fn step_as_json(millis: u128, action: &Action, event: Option<&str>) -> String {
-    let kind = name_kind(action);
-    let event = event.map_or("null".into(), string);
+    };
     let link = match action {
         Action::Intercept(step)
             if step.fault == MessageFault::Lose && step.pick == Pick::Either =>
@@ -224,7 +199,7 @@ fn step_as_json(millis: u128, action: &Action, event: Option<&str>) -> String {
         }
         _ => String::new(),
     };
-    format!(r#"{{"at":{millis},"kind":"{kind}","event":{event}{link}}}"#)
+    format!(r#"{{"at":{millis},"kind":"{kind}","hasCuts":{has_cuts}{link}}}"#)
 }
 
 /// The value for the user's next request: 11, or one more than the highest that the story uses.

@@ -15,8 +15,8 @@
  *
  * @typedef {object} Step
  * @property {number} at
- * @property {'say' | 'lose' | 'kill' | 'start' | 'cut' | 'heal' | 'end' | 'other'} kind
- * @property {'request' | 'outage' | 'cut' | 'heal' | null} event What it leaves in the recording.
+ * @property {'say' | 'request' | 'lose' | 'kill' | 'start' | 'cut' | 'heal' | 'end' | 'other'} kind
+ * @property {boolean} hasCuts Whether any link is cut after it.
  * @property {number[]} [link] Only for `lose ... either`.
  *
  * @typedef {object} Recording

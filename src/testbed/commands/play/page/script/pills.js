@@ -176,7 +176,8 @@ const placeMessage = (message, others) => {
 
   // A dropped message falls and fades.
   const stop = stopOf(message);
-  const isLost = isDropped(message) && (isSettled(message) || progress > stop);
+  const isBlocked = progress > stop && (fate !== 'partition' || isCut(message.from, message.to));
+  const isLost = isDropped(message) && (isSettled(message) || isBlocked);
   const fall = isLost && !isSubject ? Math.max(0, progress - stop) / 0.35 : 0;
   if (fall > 1) return undefined;
 

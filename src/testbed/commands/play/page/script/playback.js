@@ -15,6 +15,9 @@ const findNextHold = () => {
 /** Whether nothing more will happen unless the user acts. */
 const isFinished = () =>
   t >= run.end &&
+  // Only a transcript's summary may be left of the last instant.
+  run.sentences.slice(currentEvent() + 1).every(each => each.isCaption) &&
+  run.cuts.every(hasHappened) &&
   story.steps.length > 0 &&
   !isFollowing &&
   (!DATA.isLive || hasEnded) &&

@@ -37,13 +37,16 @@ const findRequest = (words, told) => {
  * @type {() => (Moment | undefined)[]}
  */
 const findStepEvents = () => {
-  const cuts = run.cuts.slice(1);
-  const untaken = {request: [...run.requests], outage: [...run.outages], heal: cuts, cut: cuts};
-  return story.steps.map(({event}) => {
+  const [requests, outages] = [[...run.requests], [...run.outages]];
+  let nextCut = 1;
+  return story.steps.map(({kind, hasCuts}) => {
+    if (kind === 'request') return requests.shift();
+    if (kind === 'kill' || kind === 'start') return outages.shift();
+    if (kind !== 'cut' && kind !== 'heal') return undefined;
+
     // The testbed changes a partition by healing it first, which the user should not see.
-    const isChange = event === 'cut' && cuts[0]?.pairs.length === 0;
-    if (isChange) run.cuts.splice(run.cuts.indexOf(cuts.splice(0, 1)[0]), 1);
-    return event ? untaken[event].shift() : undefined;
+    if (hasCuts && run.cuts[nextCut]?.pairs.length === 0) run.cuts.splice(nextCut, 1);
+    return run.cuts[nextCut++];
   });
 };
 
