@@ -12,7 +12,9 @@ use super::{HUB, Narrator};
 impl Narrator<'_> {
     /// Describes the deltas that `node`, which is killed now, wrote before it died.
     pub(super) fn describe_sent_before_kill(&mut self, node: usize) {
-        let is_down = |index: &usize| self.run.is_down_at(node, self.deltas[*index].sent);
+        let mut restarts = self.run.outages[node].iter().filter_map(|it| it.end);
+        let restart = restarts.find(|at| *at > self.now);
+        let is_down = |index: &usize| restart.is_none_or(|at| self.deltas[*index].sent < at);
         let mut earlier: BTreeSet<usize> = self.undescribed(node).take_while(is_down).collect();
         // The node may restart before the testbed has read everything.
         earlier.extend(self.find_possible_now(node));
