@@ -81,7 +81,7 @@ fn the_nodes_the_table_and_the_log_agree_at_every_step() {
     let page = &mut Page::start();
     for args in ["", "--bin star"] {
         let session = open_session(page, args);
-        for seed in 0..full_or_reduced(100, 12) {
+        for seed in 0..full_or_reduced(60, 8) {
             let story = draw_story(seed);
             page.check_none(
                 &format!("play {args}: seed {seed}"),

@@ -18,6 +18,8 @@
 
 /** How many clients of each node send the user's requests. The next one reads for "why?". */
 const CLIENTS = 100;
+/** After a timeout or a crash, a request may still have taken effect. */
+const INDEFINITE_ERRORS = [0, 13];
 
 /** @type {(txn: any[][], isReply?: boolean) => string} */
 const describeTxn = (txn, isReply) =>
@@ -136,6 +138,15 @@ const addInput = (node, input, body) => {
     });
 };
 
+/** @type {(request: ClientRequest, key: string) => void} Takes back the input with this key. */
+const rejectRequest = ({t: at, node, value}, key) => {
+  run.inputs[node] = run.inputs[node].filter(each => each.key !== key);
+  if (!run.isInferred || run.inputs[node].some(each => each.items.includes(value))) return;
+
+  for (const snapshot of run.values[node].filter(each => each.t >= at))
+    snapshot.values = snapshot.values.filter(each => each !== value);
+};
+
 /** @type {(moment: Moment, node: number, request: ClientRequest, body: any) => void} */
 const confirmRequest = (moment, node, request, body) => {
   request.confirmed = moment;
@@ -173,5 +184,6 @@ const addReply = (at, client, node, body) => {
   const words = describeReply(request, body) ?? ` in an unexpected format: ${asText(body)}`;
   if (words) tell(at, `n${node} replies${words}`, {key: reply.key});
   if (body.type !== 'error') confirmRequest(words ? reply : receipt, node, request, body);
+  else if (!INDEFINITE_ERRORS.includes(body.code)) rejectRequest(request, receipt.key);
   return true;
 };
