@@ -193,7 +193,7 @@ fn a_port_keeps_its_streams_when_a_delivery_crosses_a_send() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_ring_of_an_edited_star_runs_down_to_its_own_deadline() {
     let page = &mut Page::start();
-    let star = edit_star("patient", "from_millis(190)", "from_millis(400)");
+    let star = edit_star("patient", &[("from_millis(190)", "from_millis(400)")]);
     open_story(page, "patient", "nodes 2\n0 broadcast n0 11\n", &star);
     page.check(
         "a quarter is left after 300 ms",
