@@ -37,6 +37,10 @@ fn the_value_that_a_finding_names_is_a_link() {
         "the verdict's counts are not links",
         "all('#verdict button').length === 5 || $('verdict').innerHTML",
     );
+    page.check(
+        "the evidence precedes the table of faults",
+        "all('#problems .bad')[0].offsetTop < $('partitions').offsetTop",
+    );
 
     // A finding can quote whatever a node wrote.
     let path = format!("{DIR}/named-lost/target/runs/partition/report.html");
@@ -122,26 +126,6 @@ fn the_report_has_the_warnings_of_a_passing_run() {
     page.check(
         "the report warns that no partition separated any nodes",
         "$('problems').innerText.includes('Warning: no partition separated any nodes')",
-    );
-    page.finish();
-}
-
-#[test]
-#[ignore = "needs a browser: ./run.sh test-page"]
-fn the_table_of_faults_says_who_was_hit() {
-    let page = &mut Page::start();
-    let run = "partition --virtual --seed 1 --node-count 5 --time-limit 6 --nemesis-interval 0.3";
-    page.open("victims", run);
-    page.check(
-        "a column says who was cut off",
-        "const column = all('#faults th').findIndex(each => each.textContent === 'cut off');
-         const cells = all('#faults tbody tr').map(row => row.children[column]?.textContent);
-         cells.every(Boolean) && cells.some(text => /from the rest/.test(text)) || cells",
-    );
-    page.check(
-        "an interrupted recovery is explained",
-        "/interrupted/.test($('faults').textContent)
-           && /Interrupted: the next fault came first/.test($('partitions').textContent)",
     );
     page.finish();
 }

@@ -7,6 +7,7 @@
 
 mod contrast;
 mod cursor;
+mod faults;
 mod findings;
 mod lecture;
 mod malformed;
@@ -74,10 +75,15 @@ fn the_report_works_in_a_browser() {
     let what = "the page of the standard run is even smaller";
     page.check_range(what, size, 0.0..0.6, "MB");
     page.save_full_page("efficient-light");
-    check_above_the_fold(page, "efficient");
+    check_above_the_fold(page, "efficient", "tree");
     page.check(
         "each headline figure names the limits of 3d and 3e",
         "all('#figures .limit').filter(each => /3d: </.test(each.textContent) && /3e: </.test(each.textContent)).length === 3",
+    );
+    page.check(
+        "a sentence above the replay explains the figures' terms",
+        "/3d and 3e.*stable latency/.test($('terms').innerText)
+           && $('terms').offsetHeight > 0 && $('terms').offsetTop < $('replay').offsetTop",
     );
     page.check(
         "the median's gauge ends at 1000 ms, and has a tick and a label at 400 ms",
@@ -115,7 +121,7 @@ fn the_report_works_in_a_browser() {
 fn the_report_shows_a_partition() {
     let page = &mut Page::start();
     page.open("partition", "partition --virtual --seed 2");
-    check_above_the_fold(page, "partition");
+    check_above_the_fold(page, "partition", "faults");
     check_partition(page);
     let (lanes, from) = (9, "hubcast.cuts[1][1] - 200000");
     check_presentation_mode(page, "partition", lanes, from, "$('next')");
@@ -183,7 +189,7 @@ fn the_report_shows_real_processes_and_other_programs() {
 
     let run = "partition --virtual --node-count 5 --rate 10 --topology line --bin";
     page.open_failed("lost", &format!("{run} {flood}"));
-    check_above_the_fold(page, "lost");
+    check_above_the_fold(page, "lost", "faults");
     check_lost_values(page);
     check_narrow_window(page, "lost");
     page.finish();

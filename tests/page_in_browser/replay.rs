@@ -2,18 +2,20 @@
 
 use crate::page::{LAPTOP, NARROW, Page, WIDE};
 
-/// Checks what is visible on a laptop without scrolling.
-pub fn check_above_the_fold(page: &mut Page, name: &str) {
+/// Checks what is visible on a laptop without scrolling. `subject` is the ID of the main element.
+pub fn check_above_the_fold(page: &mut Page, name: &str, subject: &str) {
     page.resize(LAPTOP);
     page.eval(
         "scrollTo({top: 0, behavior: 'instant'}); until(() => innerHeight === 800).then(drawn)",
     );
     page.check_none(
-        "the first screen has the verdict, the figures and the whole graph",
-        "['badge', 'verdict', 'figures', 'tree'].filter(id => {
-           const {height, bottom} = $(id).getBoundingClientRect();
-           return height === 0 || bottom > 800;
-         })",
+        &format!("the first screen has the verdict, the figures and #{subject}"),
+        &format!(
+            "['badge', 'verdict', 'figures', '{subject}'].filter(id => {{
+               const {{height, bottom}} = $(id).getBoundingClientRect();
+               return height === 0 || bottom > 800;
+             }})"
+        ),
     );
     page.check(
         "the graph is drawn at its size on the page",

@@ -26,11 +26,15 @@ const foldFindings = () => {
   $('morefindings').textContent = `Show ${plural(folded.length, 'more finding')}`;
 };
 
-// Sizes the graph so that it ends on the first screen, if the findings leave room for that.
-const fitFirstScreen = () => {
+// Where the replay's screen begins. It shares the first one, unless the table of faults takes that.
+const findReplayTop = () => (data.has_recoveries ? $('replay').offsetTop : 0);
+const scrollToReplay = () => scrollTo({top: findReplayTop(), behavior: 'instant'});
+
+// Sizes the graph so that it ends on the replay's screen, if the findings leave room for that.
+const fitWindow = () => {
   if (!isTalk) {
     foldFindings();
-    const treeTop = $('tree').getBoundingClientRect().top + scrollY;
+    const treeTop = $('tree').getBoundingClientRect().top + scrollY - findReplayTop();
     document.body.style.setProperty('--tree-top', `${Math.round(treeTop)}px`);
   }
   redraw();
@@ -45,8 +49,8 @@ const setTalk = isOn => {
   isTalk = isOn;
   if (!hasColumns) shownTime = isOn ? 1e6 : Number($('span').value);
   document.body.classList.toggle('talk', isOn);
-  scrollTo(0, 0);
   redraw();
+  scrollToReplay();
 };
 
 const setUpAppearance = () => {
@@ -54,7 +58,7 @@ const setUpAppearance = () => {
   $('leave').onclick = () => setTalk(false);
   $('morefindings').onclick = showAllFindings;
   $('findings').addEventListener('toggle', showAllFindings, {capture: true});
-  addEventListener('resize', fitFirstScreen);
+  addEventListener('resize', fitWindow);
   addEventListener('themechange', redraw);
   new ResizeObserver(redraw).observe(document.documentElement);
   // The diagram is not drawn while it is outside of the window.
@@ -63,5 +67,5 @@ const setUpAppearance = () => {
     if (isDiagramVisible) update();
   };
   new IntersectionObserver(handleVisibility, {rootMargin: '80px'}).observe(diagram);
-  fitFirstScreen();
+  fitWindow();
 };

@@ -351,7 +351,7 @@ const drawDiagramMessages = () => {
   c.globalAlpha = 1;
 };
 
-// Returns the line of a message, if it is visible. It ends early if the message does not arrive.
+// Returns the line of a message, if it is visible.
 const markOfFlight = flight => {
   const {x, y, begin} = plot;
   const [i, , fate, event] = flight;
@@ -359,19 +359,15 @@ const markOfFlight = flight => {
   const dest = messages.dest[i];
   const end = Math.min(flightEnd(flight), sendTimes[i] + longestFlight);
   if (!laneIndices.has(src) || !laneIndices.has(dest) || end < begin) return null;
-  const timePart = fate === DROPPED ? 0.88 : 1;
-  const lanePart = fate === LOST ? 0.3 : timePart;
-  const x1 = x(sendTimes[i], sendEvents[i]);
-  const y1 = y(src);
   const isPale =
     state.item !== null
       ? !hasItem(i, state.item)
       : state.node >= 0 && src !== state.node && dest !== state.node;
   return {
-    x1,
-    y1,
-    x2: x1 + (x(end, event) - x1) * timePart,
-    y2: y1 + (y(dest) - y1) * lanePart,
+    x1: x(sendTimes[i], sendEvents[i]),
+    y1: y(src),
+    x2: x(end, event),
+    y2: y(dest),
     message: i,
     isDropped: fate === DROPPED || fate === LOST,
     isPale,

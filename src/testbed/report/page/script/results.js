@@ -3,8 +3,6 @@
 // The verdict without its label. In a failed run this is the first problem.
 const summary = data.verdict.replace(`${data.outcome}: `, '');
 
-const appendNote = (id, text) => $(id).append(element('p', {className: 'note'}, text));
-
 const showResults = () => {
   $('subtitle').textContent = document.title.replace(data.program + ': ', '');
   $('badge').textContent = data.outcome;
@@ -18,21 +16,25 @@ const showResults = () => {
   $('problems').append(...causes.map(causeNote), ...listProblems());
   $('problems').append(...data.missed_limits.map(missedLimitNote));
   $('problems').append(...data.warnings.map(warningNote), ...mistakes.map(mistakeNote));
-  $('problems').append(...data.remarks.map(text => sentenceNote(capitalizeUnlessName(text))));
+  $('problems').append(...data.remarks.map(remarkNote));
   const said = [...data.warnings.map(({text}) => text), ...data.remarks, ...data.missed_limits];
-  if (results.bill && !said.some(text => text.includes(results.bill.text)))
-    appendNote('problems', `${capitalize(results.bill.text)}.`);
+  if (results.bill && !said.some(text => text.includes(results.bill.text))) {
+    // The breakdown of the messages is a finding only if it may explain a failure.
+    const text = `${capitalize(results.bill.text)}.`;
+    if (data.outcome === 'PASS') $('counts').after(element('p', {className: 'soft small'}, text));
+    else $('problems').append(remarkNote(text));
+  }
   listDisorders();
   showMetrics();
   showCounts();
   const settings = data.settings.map(([name, value]) => [capitalize(name), value]);
   appendFacts('settings', settings);
   if (results.faults.length) showFaults();
-  if (!data.has_all_lines) appendNote('leftout', describeBeginning());
+  if (!data.has_all_lines) $('leftout').append(remarkNote(describeBeginning()));
   if (data.lacks_traces) {
     const note = 'The run is too long for this report to trace every item. To trace one, add it to ';
     const command = element('code', {}, data.trace_command);
-    $('leftout').append(element('p', {className: 'note'}, note, command));
+    $('leftout').append(element('p', {className: 'note remark'}, note, command));
   }
   $('foot').textContent = describeSources();
 };
@@ -70,6 +72,13 @@ const missedLimitNote = text =>
 const sentenceNote = text => {
   if (text.includes('\n')) return element('p', {className: 'note log'}, text);
   return element('p', {className: 'note'}, withFullStop(text));
+};
+
+/** @param {string} text Something that is neither a problem nor a warning. */
+const remarkNote = text => {
+  const note = sentenceNote(capitalizeUnlessName(text));
+  note.classList.add('remark');
+  return note;
 };
 
 /** @param {{text: string, cause: number | null}} warning `cause` is an index in `results.causes`. */
@@ -111,10 +120,9 @@ const listProblems = () => {
   const explained = problems.filter(isExplained);
   const others = problems.filter(problem => !isExplained(problem)).map(problemNote);
   const items = (data.wrong_items ?? []).filter(item => stories.has(item));
-  const buttons = items.slice(0, MAX_BUTTONS).map(item => {
-    const onclick = () => tellStory(item);
-    return element('button', {type: 'button', textContent: item, onclick});
-  });
+  const buttons = items
+    .slice(0, MAX_BUTTONS)
+    .map(item => Object.assign(storyButton(item, item), {className: ''}));
   if (!explained.length && !buttons.length) return others;
   const rest = explained.length ? `, and ${plural(explained.length, 'more problem')}` : '';
   const name = isNumbered ? 'item' : ITEM;
@@ -156,14 +164,22 @@ const mistakeNote = ([t, text, message, request, item]) => {
   return element('p', {className: 'note'}, ...parts);
 };
 
-// Shows the headline figures: those that the challenges limit, where the run measured them, and then
-// others until the row is full. A limited figure ends with its value and its index in `data.limits`.
+// Shows the first three headline figures that the run measured. One that the challenges limit ends
+// with its value and its index in `data.limits`.
+//
+// A run that measured recovery begins with what it lost. Its stable latency understates the wait, so
+// that is left to the chart, which says why.
 const showMetrics = () => {
   const whole = value => (typeof value === 'number' ? formatNumber(value) : null);
+  const lost = data.has_recoveries && results.item ? results.lost.length : null;
+  const latency = data.has_recoveries ? null : quantiles;
+  $('terms').hidden = !latency || !data.limits.length;
+
   const metrics = [
+    [`${lost === 1 ? ITEM : ITEMS} lost`, whole(lost), ''],
     ['messages per operation', data.messages_per_op, '', results.msgs_per_op, 1],
-    ['median stable latency', whole(quantiles?.p50), 'ms', quantiles?.p50, 2],
-    ['maximum stable latency', whole(quantiles?.p100), 'ms', quantiles?.p100, 3],
+    ['median stable latency', whole(latency?.p50), 'ms', latency?.p50, 2],
+    ['maximum stable latency', whole(latency?.p100), 'ms', latency?.p100, 3],
     ['of operations succeeded', crashCount ? null : data.availability?.replace('%', ''), '%'],
     ['operations', whole(results.ops), ''],
   ];
@@ -247,7 +263,7 @@ const listOutcomes = () => {
   facts.push(['Dropped', formatNumber(server.dropped)]);
   if (server.duplicated) facts.push(['Duplicated', formatNumber(server.duplicated)]);
 
-  facts.push(['Timeouts', formatNumber(results.timeouts)]);
+  facts.push(['Client timeouts', formatNumber(results.timeouts)]);
   facts.push(['Availability', data.availability ?? '\u2013']);
   if (results.item) facts.push([`${capitalize(ITEMS)} lost`, formatNumber(results.lost.length)]);
   if (data.quiet_after)
@@ -280,12 +296,11 @@ const showCounts = () => {
   if (explanation) $('counts').after(element('p', {id: 'kinds', className: 'soft small'}, explanation));
 };
 
-// Shows the table of the faults. If all are partitions, it uses their words. If all were too short,
-// it has no columns for the values that spread meanwhile.
+// Shows the table of the faults, without the columns that have only dashes. If all are partitions, it
+// uses their words. If the run measured recovery, the table comes before the replay.
 const showFaults = () => {
   const {faults, partitions} = results;
   const hasOnlyPartitions = faults.length === partitions.length;
-  const hasSpread = faults.some(fault => fault.given);
   const [startName, endName] = hasOnlyPartitions ? ['start', 'heal'] : ['start', 'end'];
   const watchButton = (name, number, second) => {
     const button = textButton(`the ${name}`, () => {
@@ -303,8 +318,8 @@ const showFaults = () => {
     const end = watchButton(endName, k + 1, fault.end_s ?? fault.start_s);
     return [
       hasOnlyPartitions ? fault.kind : `${fault.fault} ${fault.kind}`,
-      ...data.fault_times[k].slice(0, data.has_recoveries ? 3 : 2),
-      ...(hasSpread ? spread : []),
+      ...data.fault_times[k].map(time => (time === '-' ? '\u2013' : time)),
+      ...spread,
       element('span', {}, data.fault_victims[k]),
       element('span', {}, start, ' ', end),
     ];
@@ -313,22 +328,33 @@ const showFaults = () => {
     hasOnlyPartitions ? 'partition' : 'fault',
     startName,
     endName,
-    ...(data.has_recoveries ? ['recovery'] : []),
-    ...(hasSpread ? ['reached', 'median', 'maximum'] : []),
+    'recovery',
+    'reached',
+    'median',
+    'maximum',
     data.victims_heading,
     'watch',
   ];
-  const recovery = `Recovery is the time from the ${endName} until every node has all ${ITEMS} accepted before it.`;
-  const reached = ` Reached counts the ${ITEMS} that got to every connected node during the fault, ignoring its first and last seconds. The median and maximum are how long that took.`;
+  const omitEmpty = cells => cells.filter((_, k) => rows.some(row => row[k] !== '\u2013'));
+  const shown = omitEmpty(columns);
+
   const interrupted = data.interruptions ? ` ${capitalize(data.interruptions)}.` : '';
-  const text = (data.has_recoveries ? recovery : '') + interrupted + (hasSpread ? reached : '');
-  const explanation = element('p', {className: 'soft small'}, text);
-  explanation.style.margin = '6px 0 0';
+  const meanings = {
+    recovery: `Recovery is the time from the ${endName} until every node has all ${ITEMS} accepted before it.${interrupted}`,
+    reached: `Reached counts the ${ITEMS} that got to every connected node during the fault, ignoring its first and last seconds, so a short fault has no count.`,
+    median: 'The median and maximum are how long that took.',
+  };
+  const explanation = shown.flatMap(column => meanings[column] ?? []).join(' ');
+
+  $('partitions').hidden = false;
   $('partitions').append(
-    element('hr', {className: 'rule'}),
-    scrollingTable('faults', columns, rows),
-    explanation,
+    scrollingTable('faults', shown, rows.map(omitEmpty)),
+    element('p', {className: 'soft small'}, explanation),
   );
+  if (data.has_recoveries) {
+    $('h-faults').textContent = `Recovery from each ${columns[0]}`;
+    $('replay').before($('partitions'));
+  }
 };
 
 // Describes the files from which the page was made.

@@ -31,6 +31,7 @@ else if (stories.has(results.causes[0]?.item)) tellStory(results.causes[0].item)
 else seek(findBusyMoment());
 setUpAppearance();
 readLink();
+if (location.hash && location.hash === writtenHash) scrollToReplay();
 
 // The state of the page for `./run.sh test-page`, which would otherwise have to read pixels.
 window.hubcast = {

@@ -61,7 +61,8 @@ const tellStory = item => {
   state.item = isNumbered ? (itemNumbers.get(item) ?? null) : integer;
   sentences = own.map(([t, node, line, isArrival, text]) => {
     const message = messagesByLine.get(line) ?? -1;
-    return [Math.min(t, END), node, message, isArrival, text];
+    // In the terminal, dashes set a fault apart from the messages.
+    return [Math.min(t, END), node, message, isArrival, text.replace(/^-- /, '')];
   });
   sentences.push([sentences.at(-1)?.[0] ?? 0, -1, -1, 0, conclusion]);
   document.body.classList.add('telling');
