@@ -2,6 +2,7 @@
 
 use crate::page::{Page, WIDE};
 use crate::play::{close_session, open_session};
+use crate::streams::edit_star;
 
 /// Stories for `flood`, which never retransmits, and the headline at the end of each.
 const FLOOD: &[(&str, &str)] = &[
@@ -103,6 +104,63 @@ fn play_says_all_is_quiet_only_if_nothing_is_missing() {
 
     let session = open_session(page, "");
     check_headlines(page, HUBCAST);
+    close_session(page, session);
+    page.finish();
+}
+
+/// Bugs for the star's main loop. Each strikes once the hub has a certain value.
+const BUGS: &str = r#"
+    let values = message::list(&star.values).to_string();
+    let has = |value| star.id == "n0" && values.contains(value);
+    assert!(!has("12"), "<b>twelve");
+    if has("13") { continue; }
+    if has("14") { println!("fourteen"); }
+    if has("15") { return Ok(()); }
+"#;
+
+/// Checks that after `action`, the last message brought `value`, and the run ends with `error`.
+fn check_abort(page: &mut Page, action: &str, value: u32, error: &str) {
+    page.eval(&format!("{action}.then(() => goTo(run.end)).then(drawn)"));
+    page.check(
+        &format!("{action} shows the last delta and the error"),
+        &format!(
+            "const [last, error, headline] = [$('log').lastChild, $('error'), $('say')].map(each => each?.textContent);
+             /n0 receives.* {value} /.test(last) && error.includes('{error}') && /error/.test(headline)
+               || [last, error, headline]"
+        ),
+    );
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn play_shows_what_led_up_to_an_abort() {
+    let page = &mut Page::start();
+    let end_turn = "star.end_turn(";
+    let star = edit_star("aborting", &[(end_turn, &format!("{BUGS}{end_turn}"))]);
+    let session = open_session(page, &format!("--bin {star}"));
+    let submit = |value| format!(r"submit('nodes 2\n0 broadcast n1 {value}\n')");
+    for (value, error) in [(13, "never sleeps"), (14, "fourteen"), (15, "n0 died")] {
+        check_abort(page, &submit(value), value, error);
+    }
+
+    page.eval(&format!("{}.then(() => goTo(run.end))", submit(11)));
+    check_abort(page, "giveValue(1)", 12, "<b>twelve");
+    page.check(
+        "an exported page has the error too",
+        "post('page', story.text).then(({page}) => page.includes('twelve'))",
+    );
+    page.check(
+        "dropping the fatal delta postpones the panic until its retransmission",
+        "const [fatal, end] = [run.messages.at(-1), run.end];
+         goTo(fatal.sent + 50);
+         drop(fatal).then(() => run.end > end + 1000)",
+    );
+    check_abort(page, "undo()", 12, "<b>twelve");
+    page.check(
+        "undoing the request removes the error",
+        "undo().then(() => goTo(run.end)).then(drawn)
+           .then(() => !$('error').textContent && /quiet/.test($('say').textContent))",
+    );
     close_session(page, session);
     page.finish();
 }

@@ -72,7 +72,7 @@ nonEmpty([...turns.values()]).flatMap(([clock, node, peer, acked, sent, received
 }).slice(0, 3)";
 
 /// Writes a copy of the star with these replacements, and returns its quoted path.
-fn edit_star(name: &str, edits: &[(&str, &str)]) -> String {
+pub fn edit_star(name: &str, edits: &[(&str, &str)]) -> String {
     let dir = format!("{DIR}/{name}");
     fs::create_dir_all(&dir).unwrap();
     let sources = ["src/star.rs", "src/star"].map(|path| root().join(path));

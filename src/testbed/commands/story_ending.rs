@@ -94,6 +94,16 @@ pub struct Notes {
     pub verdict: Option<(Outcome, String)>,
 }
 
+impl Notes {
+    /// The notes of a story that a node aborted.
+    pub fn of_abort(failure: &Failure) -> Notes {
+        Notes {
+            trouble: failure.text.clone(),
+            ..Ending::of_abort(failure).notes()
+        }
+    }
+}
+
 /// Says for how long the testbed itself stood still during the run, if it did.
 fn describe_stall(result: &RunResult) -> Option<String> {
     let suspended = suspended_time(&result.counts.stalls);

@@ -267,11 +267,7 @@ fn report_abort(
     }
 
     let sentences = transcript.unwrap_or_default().sentences;
-    let ending = Ending::of_abort(failure);
-    let notes = Notes {
-        trouble: failure.text.clone(),
-        ..ending.notes()
-    };
+    let notes = Notes::of_abort(failure);
     write_report(story, program, source, &notes, dir, &sentences)
 }
 

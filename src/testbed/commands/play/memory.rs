@@ -11,29 +11,56 @@ use crate::run::{ProgressLine, run_virtual};
 use crate::story::Story;
 use crate::support::failure::Failure;
 
-/// Runs a story against hubcast, `flood` or a star. Returns the recording and, for
-/// hubcast and the star, the transcript's sentences.
+/// What a story did, up to its end or until a node aborted it.
+pub struct Played {
+    pub files: Files,
+    /// The transcript. Only hubcast and the star have one.
+    pub sentences: Vec<Sentence>,
+    /// How a node aborted the story, for example with a panic or a busy loop.
+    pub abort: Option<Failure>,
+}
+
+impl Played {
+    pub fn without_abort(files: Files, sentences: Vec<Sentence>) -> Played {
+        Played {
+            files,
+            sentences,
+            abort: None,
+        }
+    }
+}
+
+/// Runs a story against hubcast, `flood` or a star.
 ///
 /// # Errors
 ///
-/// If the story needs a feature that the node lacks, if the node fails, or if the files cannot be
-/// written.
-pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sentence>), String> {
+/// If the story cannot be simulated with this node, or if the files cannot be written.
+pub fn run(story: &Story, program: Option<&Program>) -> Result<Played, String> {
     let dir = Scratch::new().map_err(|error| Failure::cannot_write(error).text)?;
     if program.is_none() && transcript::can_describe(story) {
         let (transcript, _) =
             transcript::run_story(story, dir.path()).map_err(|failure| failure.text)?;
-        return Ok((Files::read(dir.path())?, transcript.sentences));
+        let files = Files::read(dir.path())?;
+        return Ok(Played::without_abort(files, transcript.sentences));
     }
 
     let mut recording = Recording::create(dir.path()).map_err(|failure| failure.text)?;
     recording.has_values = true;
     let mut options = story_options(story, program, dir.path())?;
     options.load.is_in_playground = true;
-    run_virtual(&options, recording, Some(dir.path()), ProgressLine::Hidden)
-        .map_err(|failure| failure.text)?;
+    let abort = match run_virtual(&options, recording, Some(dir.path()), ProgressLine::Hidden) {
+        Err(failure) if failure.node.is_none() => return Err(failure.text),
+        ended => ended.err(),
+    };
 
     let files = Files::read(dir.path())?;
-    let transcript = program.and_then(|program| star::narrate(story, program, &files.parse()));
-    Ok((files, transcript.unwrap_or_default().sentences))
+    let transcript = program.and_then(|program| match abort {
+        Some(_) => star::narrate_aborted(story, program, &files.parse()),
+        None => star::narrate(story, program, &files.parse()),
+    });
+    Ok(Played {
+        files,
+        sentences: transcript.unwrap_or_default().sentences,
+        abort,
+    })
 }

@@ -18,7 +18,7 @@
 //! as `cut n3`. `lose 17` drops the message with that `id` in the recording. With a time other
 //! than `now`, `delay 17 by 2000` and `duplicate 17 after 2000` work likewise. The story follows.
 //! The response contains the new story, both as text and parsed, plus the recording if the nodes
-//! are built in.
+//! are built in. If one of those aborts the story, the recording ends there, and `error` says why.
 
 mod examples;
 mod live;
@@ -39,6 +39,7 @@ use hubcast::json::Json;
 use super::serve::browser;
 use super::serve::http::{self, Request, Response, Status};
 use super::stories::{check_program, is_in_memory, read_story};
+use super::story_ending::Notes;
 use super::{open_run_dir, print, print_error};
 use crate::explain::causes;
 use crate::nodes::program::Program;
@@ -51,6 +52,7 @@ use crate::support::args::{Arg, Spec};
 use crate::support::failure::Failure;
 use crate::world::network::MessageFault;
 use live::Live;
+use memory::Played;
 pub use page::saved_page;
 pub use source::Source;
 
@@ -183,7 +185,7 @@ struct Site {
     initial: Story,
     /// The story after the latest change.
     current: Mutex<Story>,
-    /// The most recent in-memory run.
+    /// The most recent in-memory run, unless it was aborted, which leaves no outcome to explain.
     last_run: Mutex<Option<Files>>,
     /// The session with real processes; `None` if the nodes run in memory.
     live: Option<Arc<Live>>,
@@ -227,7 +229,7 @@ impl Site {
             Some(live) => causes::explain(&live.read()?.parse(), Some(value)),
             None => match &*locked(&self.last_run) {
                 Some(files) => causes::explain(&files.parse(), Some(value)),
-                None => Err("no story has run yet".into()),
+                None => Err("the story has not run to its end".into()),
             },
         }?;
         Ok(format!(r#""text":{}"#, string(&explain_why(&explanation))))
@@ -256,17 +258,18 @@ impl Site {
     fn save(&self, story: &str) -> Result<String, String> {
         let parsed = parse_story(story)?;
         let program = self.program.as_ref();
-        let (files, sentences) = match &self.live {
-            Some(live) => (live.read()?, Vec::new()),
+        let played = match &self.live {
+            Some(live) => Played::without_abort(live.read()?, Vec::new()),
             None => memory::run(&parsed, program)?,
         };
+        let notes = played.abort.as_ref().map(Notes::of_abort);
         let page = saved_page(
             &parsed,
             program,
             Source::Playground,
-            &Default::default(),
-            &files,
-            &sentences,
+            &notes.unwrap_or_default(),
+            &played.files,
+            &played.sentences,
         );
         Ok(format!(r#""page":{}"#, Json::String(page.into())))
     }
@@ -290,8 +293,8 @@ impl Site {
             Some(live) => live.read_sent(),
             // Another tab may have run a different story in the meantime.
             None => {
-                let (files, _) = memory::run(&parse_story(&story)?, self.program.as_ref())?;
-                story::read_sent(&files.parse())
+                let played = memory::run(&parse_story(&story)?, self.program.as_ref())?;
+                story::read_sent(&played.files.parse())
             }
         };
         self.restart(&story::add_interception(&story, &sent, id, fault)?)
@@ -299,16 +302,20 @@ impl Site {
 
     /// Runs a story from its beginning.
     fn restart(&self, story: &str) -> Result<String, String> {
-        let recorded = match &self.live {
-            Some(live) => live.restart(story).map(|()| "null".into())?,
-            None => {
-                let (files, sentences) = memory::run(&parse_story(story)?, self.program.as_ref())?;
-                let json = page::run_as_json(&files, &sentences, None);
-                *locked(&self.last_run) = Some(files);
-                json
-            }
-        };
-        Ok(format!(r#"{},"run":{recorded}"#, self.set_current(story)?))
+        if let Some(live) = &self.live {
+            live.restart(story)?;
+            return Ok(format!(r#"{},"run":null"#, self.set_current(story)?));
+        }
+
+        let played = memory::run(&parse_story(story)?, self.program.as_ref())?;
+        let run = page::run_as_json(&played.files, &played.sentences, None);
+        *locked(&self.last_run) = played.abort.is_none().then_some(played.files);
+
+        let mut members = format!(r#"{},"run":{run}"#, self.set_current(story)?);
+        if let Some(failure) = played.abort {
+            members += &format!(r#","error":{}"#, string(&failure.text));
+        }
+        Ok(members)
     }
 }
 

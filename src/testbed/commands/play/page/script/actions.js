@@ -8,14 +8,18 @@ const dropPoints = new Map();
 /** @type {(message: Message) => string} Identifies a message across reruns of the story. */
 const dropKey = ({from, to, sent}) => `${from},${to},${Math.floor(sent)}`;
 
+/** @type {string | undefined} The error with which a simulated node cut the recording short. */
+let abortReason;
+
 /** Each change waits for the previous one, because it builds on the resulting story. */
 let changes = Promise.resolve(true);
 /** @type {(path: string, body: () => string) => Promise<boolean>} */
 const change = (path, body) =>
   (changes = changes.then(async () => {
     const {error, parsed, run: recording} = await post(path, body());
-    showError(error);
-    if (error) return false;
+    showError(error, Boolean(recording));
+    if (!parsed) return false;
+    abortReason = error;
     story = parsed;
     editor.value = story.text;
     if (versions.at(-1) !== story.text) versions.push(story.text);

@@ -129,7 +129,7 @@ const setUpEditing = () => {
     openStory(editor.value.replace(/^(\s*latency\s+)\d+/im, (_, setting) => `${setting}100`));
   $('savepage').onclick = async () => {
     const {page, error} = await post('page', editor.value);
-    showError(error);
+    showError(error ?? abortReason, !error);
     if (page) download(page, 'my-story.html', 'text/html');
   };
   const menu = /** @type {HTMLSelectElement} */ ($('examples'));

@@ -111,6 +111,8 @@ const describeSilence = () => {
  * keep trying.
  */
 const describeEnd = () => {
+  if (abortReason) return 'After this, a node aborted the run with the error shown.';
+
   const undelivered = run.messages.filter(
     each => each.sent > run.end - RETRY_WINDOW && each.fate !== 'arrived',
   );
