@@ -67,7 +67,7 @@ fn the_report_knows_the_star() {
     check_centre(page, Some(0));
     page.check(
         "the message breakdown calls an empty delta an ack",
-        "$('problems').textContent.includes('carried no value (ack)') || $('problems').textContent",
+        "$('results').textContent.includes('carried no value (ack)') || $('results').textContent",
     );
     page.check(
         "the hub's batches last as long as link.rs says, or end early with an ack",
