@@ -27,6 +27,11 @@ fn a_panic_names_its_line_in_virtual_time() {
         .stderr
         .assert_contains_all(&[place.as_str(), "out of range"]);
 
+    // After a panic in the warm-up, none of the story has happened.
+    fs::write(dir.join("a.story"), "nodes 3\nwarm\n50 say unreached\n").unwrap();
+    let traced = run_command(1, testbed_beside(&dir, "trace a.story --bin star"));
+    traced.stdout.assert_lacks("unreached");
+
     for args in [
         "efficient --virtual --verbose",
         "challenges 3b --virtual --bin star",

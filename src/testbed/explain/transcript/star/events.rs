@@ -274,6 +274,11 @@ fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'
         events.extend(Exchange::new(story, run, node, operation).list_events());
     }
 
+    // A node can abort the run before the story begins.
+    if !run.is_story {
+        return events;
+    }
+
     let mut previous = run.began;
     for (time, action) in &story.actions {
         // Only a request has a target node.
