@@ -43,7 +43,7 @@ expect all
 10600 broadcast n1 15
 10690 say A duplicate: the network has copied the delta with 15, and will deliver the copy 600 ms later.
 11280 say The copy is harmless, because each node keeps a set of values. The hub already has 15, so it will pass nothing on.
-11750 say The offset only keeps the ack right: 15 is at offset 3, so the hub sends "ack 4", however often that delta arrives.
+11750 say The offset only keeps the ack right: offset 3 plus one value gives "ack 4", however often the delta with 15 arrives.
 
 12600 delay n2 n0 by 600
 12600 broadcast n2 16
