@@ -35,6 +35,15 @@ fn playback_holds_at_every_caption() {
          })",
     );
     page.check(
+        "the graph and the timeline agree on when a message runs into a cut",
+        "const {sent} = run.messages.find(each => each.fate === 'partition');
+         const counts = [40, 60].map(after => {
+           goTo(sent + after); drawAll();
+           return [all('.message.lost').length, all('#lanes .lost').length];
+         });
+         counts.join() === '0,0,1,1' || counts",
+    );
+    page.check(
         "a story without captions plays at once",
         r"openStory('0 broadcast n1 11\n').then(() => isPlaying)",
     );

@@ -156,9 +156,25 @@ const stopOf = message => {
   return end > sent ? (end - sent) / run.latency : (dropPoints.get(dropKey(message)) ?? 0.35);
 };
 
+/**
+ * How far along its way a message would be by now. A late one waits halfway, which is also where a
+ * copy appears.
+ * @type {(message: Message) => number}
+ */
+const progressOf = ({sent, lateBy = 0}) =>
+  Math.max(Math.min(0.5, (t - sent) / run.latency), (t - sent - lateBy) / run.latency);
+
+/** @type {(message: Message) => boolean} Whether it has been dropped, or has run into a cut. */
+const isShownDropped = message => {
+  const {fate, from, to} = message;
+  const hasStopped = progressOf(message) > stopOf(message);
+  const isBlocked = hasStopped && (fate !== 'partition' || isCut(from, to));
+  return isDropped(message) && (isSettled(message) || isBlocked);
+};
+
 /** @type {(message: Message, others: Pill[]) => Pill | undefined} */
 const placeMessage = (message, others) => {
-  const {id, sent, end, fate, lateBy = 0} = message;
+  const {id, end, fate, lateBy = 0} = message;
   // A message stays until the step that ends its way has shown it.
   const isEnding = end === t && !isSettled(message);
   const isSubject =
@@ -167,17 +183,12 @@ const placeMessage = (message, others) => {
     end < t - run.latency || (fate === 'arrived' && isSettled(message)) || isQueued(message);
   if (!isSent(message) || (isGone && !isSubject)) return undefined;
 
-  // A late message waits halfway, which is also where a copy appears.
-  const progress = Math.max(
-    Math.min(0.5, (t - sent) / run.latency),
-    (t - sent - lateBy) / run.latency,
-  );
+  const progress = progressOf(message);
   if (message.isCopy && progress < 0.5) return undefined;
 
   // A dropped message falls and fades.
   const stop = stopOf(message);
-  const isBlocked = progress > stop && (fate !== 'partition' || isCut(message.from, message.to));
-  const isLost = isDropped(message) && (isSettled(message) || isBlocked);
+  const isLost = isShownDropped(message);
   const fall = isLost && !isSubject ? Math.max(0, progress - stop) / 0.35 : 0;
   if (fall > 1) return undefined;
 

@@ -42,10 +42,11 @@ const drawTimeline = () => {
     );
     const share = Math.min(1, (t - sent) / duration);
     const tip = `${x(sent + duration * share)} ${y(from) + (y(to) - y(from)) * share}`;
-    const isLost = isDropped(message) && isSettled(message);
+    const isLost = isShownDropped(message);
     parts.push(path(isLost ? 'lost dashed' : colourOf(message), `M${x(sent)} ${y(from)}L${tip}`));
     // The cross is on the lane of the node that missed the message.
-    if (isLost && share === 1) parts.push(path('lost cross', `M${tip}m-4 -4l8 8m0 -8l-8 8`));
+    if (isLost && isSettled(message) && share === 1)
+      parts.push(path('lost cross', `M${tip}m-4 -4l8 8m0 -8l-8 8`));
     if (tagOf(message) && share === 1 && gap >= 18)
       parts.push(draw('text', {class: 'tag', x: x(sent + duration) + 6, y: y(to)}, tagOf(message)));
   }
