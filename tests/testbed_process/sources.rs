@@ -134,6 +134,17 @@ fn a_star_that_has_learnt_another_workload_runs_it() {
 }
 
 #[test]
+fn a_star_that_answers_no_read_is_not_said_to_lose_values() {
+    let home = Home::new("no-reads");
+    home.edit(r#""read" =>"#, r#""read" => {} "unused" =>"#);
+    home.shell("printf 'nodes 2\\n0 broadcast n1 11' >a.story");
+
+    let stdout = home.run(0, "trace a.story --bin src/star.rs").stdout;
+    stdout.unwrapped().assert_contains("read failed");
+    stdout.assert_lacks("lost");
+}
+
+#[test]
 fn a_missing_source_is_missing_whatever_the_options() {
     for args in ["partition --virtual", "challenges --virtual", "torture"] {
         let stderr = run(2, "no-source", &format!("{args} --bin gone.rs")).stderr;

@@ -315,6 +315,12 @@ impl<'a> Narrator<'a> {
         let reads: Vec<_> = (0..self.story.nodes).map(final_read).collect();
 
         let is_down = |node| self.run.is_down_at(node, self.now);
+        let unread = (0..self.story.nodes).filter(|&node| !is_down(node) && reads[node].is_none());
+        let unread = Vec::from_iter(unread.map(cluster::name));
+        if !unread.is_empty() && !self.accepted.is_empty() {
+            return format!("the final read failed at {}", list(unread));
+        }
+
         let has_value = |node: usize, value| reads[node].is_some_and(|read| read.contains(value));
         text::describe_values(self.story, &self.accepted, is_down, has_value)
     }
