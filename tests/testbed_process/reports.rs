@@ -222,6 +222,7 @@ fn a_passing_efficient_run_prints_a_short_summary() {
         stdout,
         "\
 broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 1)
+columns: star is the minimal node, hubcast is the full node
 
                              star     hubcast      3d limit        3e limit
 messages per operation       1.70        1.66      30    ok        20    ok
