@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{empty_dir, output, quote, shell_node, trace_story, write_script};
+use processes::{empty_dir, output, quote, shell_node, testbed, trace_story, write_script};
 use text::Text;
 
 /// The exit status of `trace`, its output as one line, and its working directory.
@@ -227,6 +227,17 @@ fn a_fault_excuses_only_the_timeouts_that_expire_after_it() {
             }
         }
     });
+}
+
+#[test]
+fn a_kill_excuses_a_timeout_even_if_no_message_follows_it() {
+    let story = "nodes 2\njournal\nexpect all\n0 send n0 11\n3000 send n1 12\n\
+                 3050 kill n0\n3050 kill n1\n9000 start n0\n9000 start n1";
+    let traced = trace("quiet-kill", story, None);
+    traced.assert(0, "PASS");
+
+    let errors = output(testbed(&traced.dir, "trace target/runs/trace errors"));
+    errors.stdout.unwrapped().assert_contains("node was down");
 }
 
 #[test]

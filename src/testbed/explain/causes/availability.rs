@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hubcast::json::Json;
 
 use super::Explanation;
-use super::ending::find_first_excuse;
+use super::ending::list_hangs;
 use super::timeline::{Exchanges, Focus};
 use super::unanswered::{Reason, find_mismatched_operations};
 use crate::recording::reader::{Completion, Operation, Recorded};
@@ -97,9 +97,7 @@ fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<
     }
 
     // A timeout before a story's first fault fails it, so that one outranks those that follow.
-    let excuse = run.is_story.then(|| find_first_excuse(run)).flatten();
-    let mut timeouts = groups.get(&Reason::Timeout).into_iter().flatten();
-    let hang = timeouts.find(|it| it.ended < excuse).copied();
+    let hang = run.is_story.then(|| list_hangs(run).next()).flatten();
 
     // `finding_kind` sorts unusable replies first, and is the same for all other reasons.
     let mut groups: Vec<_> = groups.into_iter().collect();

@@ -18,7 +18,7 @@ use crate::run::result::{Finding, RunResult, Source, Validity};
 use crate::story::{KEY, Story, Subject};
 use crate::support::words::{duration, join, list, plural, seconds, was_or_were};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{AnomalyKind, FindingKind, Mark};
+use crate::workloads::{AnomalyKind, FindingKind};
 use crate::world::network::Timing;
 
 /// The maximum number of per-node findings to list in a verdict.
@@ -97,7 +97,7 @@ fn check_final_reads(story: &Story, run: &Recorded<'_>, problems: &mut Vec<Findi
     if !missing.is_empty() {
         lead_with_final_reads(story, problems, missing.join("; "));
     } else if problems.is_empty() {
-        let hang = find_hang(story, run);
+        let hang = describe_hang(story, run);
         problems.extend(hang.map(|text| Finding::new(FindingKind::NoReply, text)));
     }
 }
@@ -175,9 +175,9 @@ pub fn had_fault(run: &Recorded<'_>) -> bool {
         || run.outages.iter().any(|outages| !outages.is_empty())
 }
 
-/// The first fault that may have kept a node waiting: a kill, or the sending of a message that was
-/// dropped or delayed. A copy cannot have, even if it was dropped.
-pub(super) fn find_first_excuse(run: &Recorded<'_>) -> Option<Mark> {
+/// The time of the first fault that may have kept a node waiting: a kill, or the sending of a message
+/// that was dropped or delayed. A copy cannot have, even if it was dropped.
+fn find_first_excuse(run: &Recorded<'_>) -> Option<Instant> {
     let is_withheld = |message: &&Message<'_>| {
         message.passages().iter().any(|it| match it.timing {
             Timing::OnTime => it.dropped().is_some(),
@@ -187,18 +187,25 @@ pub(super) fn find_first_excuse(run: &Recorded<'_>) -> Option<Mark> {
     };
     let withheld = run.messages.iter().filter(is_withheld).map(|it| it.sent);
     let kills = run.outages.iter().flatten().map(|outage| outage.start);
-    withheld.chain(kills).min()
+    withheld.chain(kills).map(|at| at.time).min()
 }
 
-/// Describes the first request that timed out before any fault could excuse that.
-fn find_hang(story: &Story, run: &Recorded<'_>) -> Option<String> {
+/// A story's requests that timed out before any fault could excuse that.
+pub(super) fn list_hangs<'a>(run: &'a Recorded<'a>) -> impl Iterator<Item = &'a Operation<'a>> {
+    // Compare times, because a timeout's mark orders it only among the messages.
     let excuse = find_first_excuse(run);
-    let hung = run
-        .operations
+    let is_excused = move |expiry: Instant| excuse.is_some_and(|at| at < expiry);
+
+    run.operations
         .iter()
-        .filter(|it| it.outcome != Completion::Ok && !(story.may_reads_fail && it.kind == "read"))
-        .filter(|it| it.ended.is_some_and(|end| excuse.is_none_or(|at| end < at)))
-        .find(|it| matches!(run.find_exchange(it), Some((_, None))))?;
+        .filter(|it| it.outcome != Completion::Ok)
+        .filter(move |it| it.ended.is_some_and(|end| !is_excused(end.time)))
+        .filter(|it| matches!(run.find_exchange(it), Some((_, None))))
+}
+
+/// Describes the first [hang](list_hangs) that fails the story.
+fn describe_hang(story: &Story, run: &Recorded<'_>) -> Option<String> {
+    let hung = list_hangs(run).find(|it| !(story.may_reads_fail && it.kind == "read"))?;
 
     let (node, at) = (&run.nodes[hung.node?], seconds(hung.begun.time));
     let timeout = hung.duration()?.as_secs_f64();

@@ -246,8 +246,9 @@ impl<'a> Recorded<'a> {
     /// What the testbed or the machine did while the client was waiting.
     pub(super) fn find_interference(&self, operation: &Operation<'_>) -> Option<Reason> {
         let (node, begun, ended) = (operation.node?, operation.begun, operation.ended?);
-        let overlaps =
-            |start: Mark, end: Option<Mark>| start < ended && end.is_none_or(|end| begun < end);
+        let overlaps = |start: Mark, end: Option<Mark>| {
+            start.time < ended.time && end.is_none_or(|end| begun < end)
+        };
 
         let mut unread = self.unread.iter();
         if unread.any(|each| each.node == node && overlaps(each.start, each.end)) {
