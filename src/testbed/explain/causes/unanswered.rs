@@ -471,13 +471,16 @@ impl<'a> Requests<'a> {
     /// Pairs requests that timed out with a message that was sent to their client meanwhile, but
     /// whose `in_reply_to` matches no request.
     fn find_mismatched_replies(&self) -> Vec<(&Request<'a>, &'a Message<'a>)> {
+        // `self.all` lacks the requests that begin no operation, such as `stats` and follow-ups.
+        let node = Party::Node(self.node);
+        let is_request = |it: &&Message<'_>| it.dest == node && !it.is_between_servers();
         let mut by_id: BTreeMap<_, Vec<&Message<'_>>> = BTreeMap::new();
-        for Request { message, .. } in &self.all {
+        for message in self.run.messages.iter().filter(is_request) {
             let key = (message.src, id(message, "msg_id"));
             by_id.entry(key).or_default().push(message);
         }
 
-        // Don't mistake a late reply to an earlier request for a wrong id.
+        // Don't mistake the reply to another of the client's requests for a wrong id.
         let matches_request = |reply: &Message<'_>| {
             let requests = by_id.get(&(reply.dest, id(reply, "in_reply_to")));
             requests.into_iter().flatten().any(|request| {

@@ -92,6 +92,19 @@ const SENT_ONCE: &str = r#"
 "#;
 
 #[test]
+fn a_reply_to_the_clients_next_request_has_no_wrong_id() {
+    for (reply, wrong) in [("stats_ok", 0), ("error", 0), ("read_ok", 1)] {
+        let files = files(&format!(
+            r#"100 c1 n1 read ?
+               100 c1 n1 {{"type":"stats","msg_id":2}}
+               100 n1 c1 {{"type":"{reply}","in_reply_to":2}}"#
+        ));
+        let found = unanswered::find_mismatched_operations(&files.parse());
+        assert_eq!(found.len(), wrong, "{reply}");
+    }
+}
+
+#[test]
 fn traces_a_lost_value_to_the_dropped_message() {
     let files = files(SENT_ONCE);
     let run = files.parse();
