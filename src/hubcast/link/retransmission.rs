@@ -191,6 +191,11 @@ impl<I: Item> Link<I> {
         if start > now || self.measured_at == Some(now) {
             return None;
         }
+
+        // Two trips that overlap may include the same outage, so one cannot confirm the other.
+        if !self.round_trip.is_measured() && Some(start) < self.measured_at {
+            return None;
+        }
         self.measured_at = Some(now);
 
         // A trip that began before the last timeout may include the outage.

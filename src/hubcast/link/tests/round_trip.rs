@@ -28,6 +28,22 @@ scripts! {
         4600   < ack 1 echo 2300                 = trip 2300; round trip 2300
     "
 
+    fn two_echoes_of_one_outage_do_not_confirm_each_other(new_link) "
+        0      send 0                            > delta 0
+        2250                                     > delta 0 probe
+        2300   < ack 1 echo 0                    > ack 0 probe = healthy; trip 2300; not measured
+        2301   < ack 1 echo 0                    = not measured
+        2500   < ack 1 echo 2300                 = trip 200; round trip 200
+    "
+
+    fn slow_network_is_measured_by_the_first_trip_that_starts_afresh(new_link) "
+        0      send 0                            > delta 0
+        2250                                     > delta 0 probe
+        2300   < ack 1 echo 0                    > ack 0 probe = healthy; trip 2300; not measured
+        4550   < ack 1 echo 2250                 = not measured
+        4600   < ack 1 echo 2300                 = trip 2300; round trip 2300
+    "
+
     fn first_sample_spanning_a_timeout_needs_confirming(new_link) "
         0      send 0                            > delta 0
         2250                                     > delta 0 probe
