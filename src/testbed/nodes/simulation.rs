@@ -16,6 +16,9 @@ use crate::support::failure::Failure;
 use hubcast::config::Config;
 use hubcast::event::Event;
 
+/// The start of 2021 in Unix microseconds. Unique IDs need a wall clock that is past 2020.
+const WALL_CLOCK_AT_ZERO: u64 = 1_609_459_200_000_000;
+
 /// A cluster driven by the engine's event queue.
 #[derive(Debug)]
 pub struct Simulation {
@@ -26,6 +29,9 @@ pub struct Simulation {
     logs: Vec<NodeLog>,
     /// When the current run began, on the cluster's clock.
     pub began: Duration,
+    /// Whether a restarted node reads a wall clock that follows virtual time. Otherwise its clock
+    /// stands in 1970, which keeps the epochs in its messages short.
+    pub has_wall_clock: bool,
 }
 
 impl Simulation {
@@ -44,6 +50,7 @@ impl Simulation {
             names,
             logs: Vec::new(),
             began: Duration::ZERO,
+            has_wall_clock: false,
         };
         simulation.begin_run(dir)?;
         Ok(simulation)
@@ -151,7 +158,12 @@ impl Host for Simulation {
     }
 
     fn start(&mut self, node: usize) -> Result<(), Failure> {
-        self.cluster.start(node);
+        if self.has_wall_clock {
+            let epoch = WALL_CLOCK_AT_ZERO + self.cluster.now().as_micros();
+            self.cluster.start_at(node, epoch);
+        } else {
+            self.cluster.start(node);
+        }
         Ok(())
     }
 

@@ -103,6 +103,11 @@ pub fn run_virtual(
     let config =
         options::node_config(&options.program_args()).map_err(|e| Failure::new(e.to_string()))?;
     let mut nodes = Simulation::new(options.node_ids(), &config, dir)?;
+
+    // Without a journal, only the wall clock keeps a restarted node's IDs apart. No story has IDs.
+    let is_story = recording.has_values;
+    nodes.has_wall_clock = config.data_dir.is_none() && !is_story;
+
     if !options.faults.stall.is_zero() {
         let times = StallTimes {
             max_stall: options.faults.stall,
