@@ -269,6 +269,15 @@ impl Engine<'_> {
         Ok(())
     }
 
+    /// Restarts a node that a story has killed, unless it is running.
+    pub(super) fn end_kill(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
+        let is_open = |fault: &Fault| fault.nodes == [node] && fault.end.is_none();
+        match self.counts.faults.iter().rposition(is_open) {
+            Some(index) => self.undo_fault(now, index),
+            None => Ok(()),
+        }
+    }
+
     /// Heals the partition, or restarts or resumes the nodes, of the run's fault number `index`.
     fn undo_fault(&mut self, now: Instant, index: usize) -> Result<(), Failure> {
         let fault = &mut self.counts.faults[index];
@@ -304,7 +313,7 @@ impl Engine<'_> {
     }
 
     /// Starts a new process for a killed node, and arranges for its `init`.
-    pub(super) fn restart(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
+    fn restart(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
         self.host.start(node)?;
         // Maelstrom starts a new reader thread for each new process.
         self.outputs.ignored.remove(&node);

@@ -193,6 +193,8 @@ impl Engine<'_> {
         let client = operation.client;
         self.clients.close_previous_address(client);
 
+        // `operation.is_final` is off in a run with a transcript.
+        let is_final = self.phase == Phase::Final;
         let has_new_address = src != Address(client);
         self.recording
             .record_operation(operation.begun.time, client, Stage::Invoke, |line| {
@@ -200,7 +202,7 @@ impl Engine<'_> {
                 if has_new_address {
                     line.text("src", &src.to_string());
                 }
-                if operation.is_final {
+                if is_final {
                     line.value(FINAL, &Json::Bool(true));
                 }
             })?;

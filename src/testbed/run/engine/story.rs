@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use super::Engine;
 use super::clients::Request;
-use crate::recording::event::NodeChange;
 use crate::story::Action;
 use crate::support::failure::Failure;
 use crate::world::nemesis::{FaultStart, FaultType, Kind, Victims};
@@ -42,11 +41,7 @@ impl Engine<'_> {
             | Action::HealNode(_)
             | Action::HealLink(..) => self.change_cuts(now, Kind::One, &action),
             Action::Kill(node) => self.begin_fault(now, FaultStart::Kill(Victims::One, vec![node])),
-            Action::Start(node) if self.faults.is_down(node) => {
-                self.restart(now, node)?;
-                self.recording
-                    .record_nodes(now, NodeChange::Start, "one", &[node])
-            }
+            Action::Start(node) => self.end_kill(now, node),
             _ => Ok(()),
         }
     }
