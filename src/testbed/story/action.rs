@@ -103,7 +103,17 @@ impl Action {
             | Action::Commit(node, _)
             | Action::Committed(node)
             | Action::Txn(node, _) => Some(*node),
-            _ => None,
+            Action::Intercept(_)
+            | Action::Isolate(_)
+            | Action::Cut(..)
+            | Action::CutLink(..)
+            | Action::Heal
+            | Action::HealNode(_)
+            | Action::HealLink(..)
+            | Action::Kill(_)
+            | Action::Start(_)
+            | Action::Say(_)
+            | Action::End => None,
         }
     }
 
@@ -129,7 +139,17 @@ impl Action {
                 Name::GCounter,
                 Name::PnCounter,
             ],
-            _ => &WORKLOADS,
+            Action::Intercept(_)
+            | Action::Isolate(_)
+            | Action::Cut(..)
+            | Action::CutLink(..)
+            | Action::Heal
+            | Action::HealNode(_)
+            | Action::HealLink(..)
+            | Action::Kill(_)
+            | Action::Start(_)
+            | Action::Say(_)
+            | Action::End => &WORKLOADS,
         }
     }
 
@@ -165,7 +185,17 @@ impl Action {
                 Subject::Registers => return None,
             },
 
-            _ => return None,
+            Action::Intercept(_)
+            | Action::Isolate(_)
+            | Action::Cut(..)
+            | Action::CutLink(..)
+            | Action::Heal
+            | Action::HealNode(_)
+            | Action::HealLink(..)
+            | Action::Kill(_)
+            | Action::Start(_)
+            | Action::Say(_)
+            | Action::End => return None,
         })
     }
 

@@ -47,7 +47,18 @@ impl State {
                 self.heal(action, nodes)?
             }
             Action::End => self.is_over = true,
-            _ => action.change_cuts(nodes, &mut self.cut),
+            Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => {
+                action.change_cuts(nodes, &mut self.cut)
+            }
+            Action::Broadcast(..)
+            | Action::Send(..)
+            | Action::Add(..)
+            | Action::Read(_)
+            | Action::Commit(..)
+            | Action::Committed(_)
+            | Action::Txn(..)
+            | Action::Intercept(_)
+            | Action::Say(_) => {}
         }
         Ok(())
     }

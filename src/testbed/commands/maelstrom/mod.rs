@@ -30,7 +30,7 @@ use crate::support::args::caller;
 use crate::support::failure::{Failure, describe_path};
 use crate::support::terminal;
 use crate::world::nemesis::FaultType;
-use crate::world::network::Distribution;
+use crate::world::network::{Distribution, NetworkConfig};
 use command_line::arguments;
 use history::History;
 use log::Follower;
@@ -56,16 +56,23 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// A usage [`Failure`] that names them.
 pub fn check_options(options: &Options) -> Result<(), Failure> {
     let defaults = Options::new(options.job);
-    let (network, faults) = (options.network, &options.faults);
-    let is_jvm = network.latency_dist == Distribution::Jvm;
+    let NetworkConfig {
+        latency: _,
+        latency_dist,
+        loss,
+        duplicate,
+        service,
+    } = options.network;
+    let faults = &options.faults;
+    let is_jvm = latency_dist == Distribution::Jvm;
     let has_stalls = faults.stall_every != defaults.faults.stall_every;
     let has_seed = options.has_seed || options.seed != defaults.seed;
 
     // The options that only the built-in testbed has, each with whether this run uses it.
     let testbed_only = [
-        (network.loss > 0.0, "--loss"),
-        (network.duplicate > 0.0, "--duplicate"),
-        (!network.service.is_zero(), "--service-ms"),
+        (loss > 0.0, "--loss"),
+        (duplicate > 0.0, "--duplicate"),
+        (!service.is_zero(), "--service-ms"),
         (is_jvm, "--latency-dist jvm"),
         (has_stalls, "--stall-every"),
         (options.load.quiet != defaults.load.quiet, "--quiet"),

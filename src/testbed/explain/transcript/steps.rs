@@ -92,6 +92,16 @@ pub(super) fn describe_fault(
             (*node, words)
         }
         Action::Start(node) => (*node, format!("START: n{node} restarts")),
-        _ => return None,
+
+        Action::Broadcast(..)
+        | Action::Send(..)
+        | Action::Add(..)
+        | Action::Read(_)
+        | Action::Commit(..)
+        | Action::Committed(_)
+        | Action::Txn(..)
+        | Action::Intercept(_)
+        | Action::Say(_)
+        | Action::End => return None,
     })
 }

@@ -7,7 +7,7 @@ use crate::run::options::{self, Job, Options};
 use crate::support::words::millis;
 use crate::support::words::{list, plural};
 use crate::world::nemesis::FaultType;
-use crate::world::network::Distribution;
+use crate::world::network::{Distribution, NetworkConfig};
 
 fn seconds(time: Duration) -> String {
     format!("{} s", time.as_secs_f64())
@@ -21,22 +21,32 @@ fn percent(chance: f64) -> String {
 /// The name and value of each setting, for the HTML report. Faults, losses and
 /// [stalls](crate::world::stalls) are omitted if there are none.
 pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
-    let (network, faults, nodes) = (&options.network, &options.faults, &options.nodes);
-    let (latency, distribution) = (millis(network.latency), network.latency_dist.name());
+    let Options { faults, nodes, .. } = options;
+    let NetworkConfig {
+        latency,
+        latency_dist,
+        loss,
+        duplicate,
+        service,
+    } = options.network;
+
     let mut settings = vec![
         ("nodes", nodes.count.to_string()),
-        ("latency", format!("{latency} {distribution}")),
+        (
+            "latency",
+            format!("{} {}", millis(latency), latency_dist.name()),
+        ),
         ("load", load(options)),
     ];
 
-    if network.loss > 0.0 {
-        settings.push(("lost", percent(network.loss)));
+    if loss > 0.0 {
+        settings.push(("lost", percent(loss)));
     }
-    if network.duplicate > 0.0 {
-        settings.push(("duplicated", percent(network.duplicate)));
+    if duplicate > 0.0 {
+        settings.push(("duplicated", percent(duplicate)));
     }
-    if !network.service.is_zero() {
-        settings.push(("inbox", format!("{} per message", millis(network.service))));
+    if !service.is_zero() {
+        settings.push(("inbox", format!("{} per message", millis(service))));
     }
     if !faults.stall.is_zero() {
         settings.push(("stalls of a node", stalls(options)));
@@ -128,31 +138,33 @@ pub fn headline_for_both_nodes(options: &Options, layout: Layout) -> String {
 
 /// A headline in which `program` follows the number of nodes.
 fn describe_run(options: &Options, program: &str, layout: Layout) -> String {
-    let Options {
-        network,
-        faults,
-        nodes,
-        ..
-    } = options;
+    let Options { faults, nodes, .. } = options;
+    let NetworkConfig {
+        latency,
+        latency_dist,
+        loss,
+        duplicate,
+        service,
+    } = options.network;
 
     let size = plural(nodes.count, "node");
     let mut parts = vec![format!("{}: {size}{program}", options.workload.name())];
-    if !network.latency.is_zero() {
-        parts.push(match network.latency_dist {
-            Distribution::Constant => format!("{} latency", millis(network.latency)),
-            other => format!("{} {} latency", millis(network.latency), other.name()),
+    if !latency.is_zero() {
+        parts.push(match latency_dist {
+            Distribution::Constant => format!("{} latency", millis(latency)),
+            other => format!("{} {} latency", millis(latency), other.name()),
         });
     }
     parts.push(load(options));
 
-    if network.loss > 0.0 {
-        parts.push(format!("{} loss", percent(network.loss)));
+    if loss > 0.0 {
+        parts.push(format!("{} loss", percent(loss)));
     }
-    if network.duplicate > 0.0 {
-        parts.push(format!("{} duplication", percent(network.duplicate)));
+    if duplicate > 0.0 {
+        parts.push(format!("{} duplication", percent(duplicate)));
     }
-    if !network.service.is_zero() {
-        parts.push(format!("{} service time", millis(network.service)));
+    if !service.is_zero() {
+        parts.push(format!("{} service time", millis(service)));
     }
     if !faults.stall.is_zero() {
         parts.push(format!("stalls of {}", stalls(options)));

@@ -25,15 +25,20 @@ impl Engine<'_> {
         let nodes = self.node_ids.len();
         self.transport.effects.add(at, &action, nodes);
 
-        // A step with a target is a client's request to that node, such as `read`.
-        if let Some(node) = action.target_node() {
-            let client = self.find_free_client(node).map_err(Failure::new)?;
-            return self.send_step(client, &action);
-        }
-
-        // The recording labels every fault with a kind, so a scripted fault gets the closest one:
-        // `OneWay` for a cut in one direction, and otherwise "one", as for a fault of one node.
         match action {
+            Action::Broadcast(node, _)
+            | Action::Send(node, _)
+            | Action::Add(node, _)
+            | Action::Read(node)
+            | Action::Commit(node, _)
+            | Action::Committed(node)
+            | Action::Txn(node, _) => {
+                let client = self.find_free_client(node).map_err(Failure::new)?;
+                self.send_step(client, &action)
+            }
+
+            // The recording labels every fault with a kind, so a scripted fault gets the closest:
+            // `OneWay` for a cut in one direction, and otherwise "one", as for a fault of one node.
             Action::Cut(..) => self.change_cuts(now, Kind::OneWay, &action),
             Action::Isolate(_)
             | Action::CutLink(..)
@@ -42,7 +47,8 @@ impl Engine<'_> {
             | Action::HealLink(..) => self.change_cuts(now, Kind::One, &action),
             Action::Kill(node) => self.begin_fault(now, FaultStart::Kill(Victims::One, vec![node])),
             Action::Start(node) => self.end_kill(now, node),
-            _ => Ok(()),
+
+            Action::Intercept(_) | Action::Say(_) | Action::End => Ok(()),
         }
     }
 

@@ -8,7 +8,7 @@ use hubcast::tree;
 
 use super::{Concurrency, Job, Options, node_config};
 use crate::nodes::stalls;
-use crate::world::network::Distribution;
+use crate::world::network::{Distribution, NetworkConfig};
 
 /// Until it has measured the network, the hub batches for the target divided by this. It is a copy
 /// of the node's figure, so that a node which gets it wrong fails the check instead of moving it.
@@ -41,14 +41,22 @@ impl Options {
     /// The options that turn off the limits of challenges 3d and 3e in this run, by changing the
     /// workload, the network or its faults.
     pub fn limit_waivers(&self) -> Vec<&'static str> {
-        let (own, usual) = (&self.network, Options::new(Job::Efficient).network);
+        let NetworkConfig {
+            latency,
+            latency_dist,
+            loss,
+            duplicate,
+            service,
+        } = self.network;
+        let usual = Options::new(Job::Efficient).network;
+
         let differences = [
             ("-w", !self.is_broadcast()),
-            ("--latency", own.latency != usual.latency),
-            ("--latency-dist", own.latency_dist != usual.latency_dist),
-            ("--loss", own.loss != usual.loss),
-            ("--duplicate", own.duplicate != usual.duplicate),
-            ("--service-ms", own.service != usual.service),
+            ("--latency", latency != usual.latency),
+            ("--latency-dist", latency_dist != usual.latency_dist),
+            ("--loss", loss != usual.loss),
+            ("--duplicate", duplicate != usual.duplicate),
+            ("--service-ms", service != usual.service),
             ("--nemesis", !self.faults.types.is_empty()),
             ("--stall-ms", !self.faults.stall.is_zero()),
         ];
@@ -151,16 +159,24 @@ impl Options {
     /// Whether the run holds hubcast to this latency `target`. Only `efficient` does, and only on a
     /// network that makes it possible. The real Maelstrom's threads can lag too much for it.
     fn is_target_checked(&self, target: Duration) -> bool {
-        let is_steady = self.network.latency_dist == Distribution::Constant
-            && self.network.loss == 0.0
-            && self.network.duplicate == 0.0
+        // `latency_target` allows for the service time.
+        let NetworkConfig {
+            latency,
+            latency_dist,
+            loss,
+            duplicate,
+            service: _,
+        } = self.network;
+        let is_steady = latency_dist == Distribution::Constant
+            && loss == 0.0
+            && duplicate == 0.0
             && self.faults.stall.is_zero()
             && self.faults.types.is_empty();
 
         let is_fast_enough = match self.longest_path() {
             0 => true,
             // Even two nodes expect a reply within the target, although a value takes only one hop.
-            hops => target >= self.network.latency * hops.max(2) + self.scheduling_margin(),
+            hops => target >= latency * hops.max(2) + self.scheduling_margin(),
         };
 
         self.job == Job::Efficient && !self.maelstrom && is_steady && is_fast_enough

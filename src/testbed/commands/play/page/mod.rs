@@ -181,6 +181,7 @@ fn step_as_json(millis: u128, action: &Action, has_cuts: bool) -> String {
     let kind = match action {
         Action::Say(_) => "say",
         Action::Intercept(step) if step.fault == MessageFault::Lose => "lose",
+        Action::Intercept(_) => "other",
         Action::Kill(_) => "kill",
         Action::Start(_) => "start",
         Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => "cut",
@@ -188,8 +189,11 @@ fn step_as_json(millis: u128, action: &Action, has_cuts: bool) -> String {
         Action::End => "end",
         // The page does not show these requests.
         Action::Commit(..) | Action::Committed(_) => "other",
-        _ if action.target_node().is_some() => "request",
-        _ => "other",
+        Action::Broadcast(..)
+        | Action::Send(..)
+        | Action::Add(..)
+        | Action::Read(_)
+        | Action::Txn(..) => "request",
     };
     let link = match action {
         Action::Intercept(step)
