@@ -13,7 +13,8 @@ type Imports = BTreeMap<Module, BTreeSet<Module>>;
 
 /// Collects the source of each module under `path`, minus comments and tests.
 pub fn read_sources(path: &Path, mut module: Module, sources: &mut BTreeMap<Module, String>) {
-    if module.last().is_some_and(|name| name.starts_with("test")) {
+    let is_test = |name: &String| name == "tests" || name.starts_with("test_");
+    if module.last().is_some_and(is_test) {
         return;
     }
     if path.is_dir() {

@@ -57,6 +57,10 @@ fn only_exhaustive_matches_look_at_a_workloads_name() {
             .join("src")
             .join(directory);
         read_sources(&path, vec![directory.into()], &mut sources);
+        assert!(
+            sources.contains_key(&vec![directory.into()]),
+            "{directory} should be read"
+        );
     }
     // Its wildcard forwards to an exhaustive match.
     sources.remove(&Module::from(["hubcast".into(), "deprecated".into()]));

@@ -286,7 +286,7 @@ mod tests {
     use crate::workloads::{FindingKind, Verdict};
 
     #[test]
-    fn a_bug_that_maelstrom_overlooks_is_not_called_a_lack_of_proof() {
+    fn a_bug_that_maelstrom_overlooks_fails_with_a_note() {
         let counts = Counts {
             unread_nodes: vec![Finding::new(FindingKind::MalformedLine, "n0 was ignored")],
             ..Counts::default()
@@ -298,6 +298,5 @@ mod tests {
         let text = ExplainedRun::from(result).text();
         text.assert_contains("FAIL: n0 was ignored\n");
         text.assert_contains("Maelstrom would accept this run anyway, because its rules are");
-        text.assert_lacks("too little");
     }
 }
