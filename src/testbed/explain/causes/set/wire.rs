@@ -239,7 +239,7 @@ impl Spread<'_> {
 
         let Some(at) = passage.arrived() else {
             let words = match (timing, self.run.describe_final_outage(message.dest)) {
-                (_, Some(outage)) => format!("{named} never arrives: {outage}"),
+                (_, Some(outage)) => format!("not delivered by the end, when {outage}: {named}"),
                 (Timing::OnTime, None) => {
                     format!("{from} sends {to} {body}, which has not arrived by the end")
                 }
