@@ -136,6 +136,19 @@ fn a_restarted_node_is_shown_to_miss_its_old_values() {
 }
 
 #[test]
+fn later_steps_overtake_a_request_that_waits_for_a_restart() {
+    let story = "nodes 3\n0 kill n1\n1000 start n1\n1000 broadcast n1 11\n\
+                 1001 broadcast n2 12\n1002 cut n2\n1003 kill n0\n1500 end\n";
+    let text = narrate(0, "overtaken", story);
+    let (before, after) = text.split_once("\n1.003 s KILL").unwrap();
+    before.assert_contains_all(&[
+        "1.001 s a client sends n2 the value 12",
+        "1.002 s PARTITION",
+    ]);
+    after.assert_contains("a client sends n1 the value 11; n1 replies ok");
+}
+
+#[test]
 fn simultaneous_events_follow_the_order_in_which_a_node_acted() {
     let text = narrate(0, "timer", "nodes 3\nlatency 200\n0 broadcast n0 11\n");
     assert_eq!(text.matches("acknowledges 11").count(), 2);

@@ -78,6 +78,40 @@ fn a_node_gets_only_scripted_requests_and_one_final_read() {
 }
 
 #[test]
+fn clients_wait_until_a_restarted_node_is_ready() {
+    for (node, steps) in [
+        // The node's queue is full.
+        (
+            "star",
+            "0 kill n1\n100 broadcast n0 11\n20000 start n1\n20001 broadcast n1 12",
+        ),
+        (
+            "star",
+            "0 kill n0\n100 broadcast n1 11\n1000 start n0\n1001 broadcast n0 12",
+        ),
+        // Flood needs its topology.
+        ("flood", "0 kill n1\n1000 start n1\n1001 broadcast n1 12"),
+        // The final read waits too.
+        (
+            "star",
+            "0 kill n1\n0 broadcast n0 11\n900 start n1\n900 end",
+        ),
+        // The request outlasts a second kill.
+        (
+            "star",
+            "0 kill n1\n5 start n1\n5 broadcast n1 11\n5 kill n1\n900 start n1",
+        ),
+    ] {
+        let story = format!("nodes 3\nexpect all\n{steps}");
+        let command = trace_story(&empty_dir("ready"), story, &format!("--bin {node}"));
+        output(command)
+            .with_status(0)
+            .stdout
+            .assert_lacks("warning");
+    }
+}
+
+#[test]
 fn a_node_that_rejects_everything_fails() {
     let story = "nodes 2\nexpect all\n0 broadcast n0 11\n100 end";
     trace("refuses", story, Some(REJECTS)).assert(1, "FAIL: nothing was acknowledged");

@@ -110,6 +110,8 @@ pub struct Clients {
     workers: usize,
     /// Each client's request, until it completes or is abandoned.
     pending: BTreeMap<usize, Pending>,
+    /// The clients that are waiting for their node to start, in order, each with its next request.
+    held: Vec<(usize, Request)>,
     /// The clients that are waiting to retry their final request.
     paused: BTreeSet<usize>,
     /// Whose turn it is to start an operation. The nemesis comes after the last worker.
@@ -157,6 +159,7 @@ impl Clients {
             nodes: options.nodes.count,
             workers: options.clients(),
             pending: BTreeMap::new(),
+            held: Vec::new(),
             paused: BTreeSet::new(),
             turn: 0,
             marks: 0,
@@ -242,6 +245,17 @@ impl Clients {
         self.pending.insert(client, Pending { id, request });
     }
 
+    /// Keeps a request that the client cannot send yet. The client is busy meanwhile.
+    pub fn hold(&mut self, client: usize, request: Request) {
+        self.held.push((client, request));
+    }
+
+    /// Takes the requests that are [held](Self::hold) for this node, each with its client.
+    pub fn take_held(&mut self, node: usize) -> Vec<(usize, Request)> {
+        let is_own = |(client, _): &mut (usize, Request)| *client % self.nodes == node;
+        self.held.extract_if(.., is_own).collect()
+    }
+
     /// Takes the client's pending request, if it has this `id`.
     pub fn end_request(&mut self, client: usize, id: RequestId) -> Option<Request> {
         if self.pending_of(client)?.id != id {
@@ -266,7 +280,7 @@ impl Clients {
             .filter(move |&(client, _)| self.node_of(client) == node)
     }
 
-    /// This node's first client with no pending request.
+    /// This node's first client with no pending or held request.
     pub fn free_client_of(&self, node: usize) -> Option<usize> {
         (node..self.len())
             .step_by(self.nodes)
@@ -274,12 +288,12 @@ impl Clients {
     }
 
     fn is_free(&self, client: usize) -> bool {
-        !self.pending.contains_key(&client)
+        !self.pending.contains_key(&client) && self.held.iter().all(|(it, _)| *it != client)
     }
 
-    /// Whether all clients are idle: none is awaiting a reply or a retry of its final request.
+    /// Whether all clients are idle: none awaits a reply, a restart or a retry of its final request.
     pub fn is_idle(&self) -> bool {
-        self.pending.is_empty() && self.paused.is_empty()
+        self.pending.is_empty() && self.held.is_empty() && self.paused.is_empty()
     }
 
     /// Pauses a client after a final request and returns when it may retry, or `None` if that would

@@ -2,8 +2,8 @@
 //!
 //! As in Maelstrom, a killed node is restarted with the same arguments and gets `init` again, but
 //! no `topology`, except in a story. While a node is down or paused, the first few messages sent to
-//! it are buffered until it runs again. A client request may arrive before `init`, and its reply
-//! counts. If a node is killed before it replies, the client times out.
+//! it are buffered until it runs again. Outside a story, a client request may arrive before `init`,
+//! and its reply counts. If a node is killed before it replies, the client times out.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -148,6 +148,10 @@ impl Faults {
 
     pub fn is_up(&self, node: usize) -> bool {
         self.slots[node].state == State::Up
+    }
+
+    pub fn is_starting(&self, node: usize) -> bool {
+        self.slots[node].state == State::Starting
     }
 
     pub fn is_down(&self, node: usize) -> bool {
@@ -396,7 +400,8 @@ impl Engine<'_> {
             self.send_after_restart(now, node, &Request::Topology)?;
         }
 
-        self.deliver_buffered(now, node)
+        self.deliver_buffered(now, node)?;
+        self.send_held_requests(node)
     }
 
     /// Marks a node as up and delivers its buffered messages.

@@ -145,6 +145,12 @@ impl Engine<'_> {
         let now = self.host.now();
         let node = self.clients.node_of(client);
 
+        // A story's clients wait for a restarting node. With a transcript, it has its `init` already.
+        if self.faults.is_starting(node) && self.is_story() && !self.has_transcript {
+            self.clients.hold(client, request);
+            return Ok(());
+        }
+
         if let Some(operation) = request.operation_mut() {
             self.stamp_operation(now, client, operation);
         }
@@ -158,6 +164,14 @@ impl Engine<'_> {
         let line = self.encode_request(id, node, &request);
         self.clients.begin_request(client, id, request);
         self.transmit_request(now, node, line)
+    }
+
+    /// Sends the requests that clients held back while this node was starting.
+    pub(super) fn send_held_requests(&mut self, node: usize) -> Result<(), Failure> {
+        for (client, request) in self.clients.take_held(node) {
+            self.send_request(client, request)?;
+        }
+        Ok(())
     }
 
     /// Notes in an operation who sends it, to which node, and when. The checker needs all three.

@@ -45,7 +45,11 @@ impl Engine<'_> {
             | Action::Heal
             | Action::HealNode(_)
             | Action::HealLink(..) => self.change_cuts(now, Kind::One, &action),
-            Action::Kill(node) => self.begin_fault(now, FaultStart::Kill(Victims::One, vec![node])),
+            Action::Kill(node) => {
+                self.begin_fault(now, FaultStart::Kill(Victims::One, vec![node]))?;
+                // It may never start again, so its clients stop waiting for that.
+                self.send_held_requests(node)
+            }
             Action::Start(node) => self.end_kill(now, node),
 
             Action::Intercept(_) | Action::Say(_) | Action::End => Ok(()),
@@ -55,7 +59,7 @@ impl Engine<'_> {
     /// Returns a free client for this node, or explains why there is none.
     pub(super) fn find_free_client(&self, node: usize) -> Result<usize, String> {
         self.clients.free_client_of(node).ok_or_else(|| {
-            let count = self.clients.pending_at(node).count();
+            let count = self.clients.len() / self.node_ids.len();
             format!("cannot send the request: all {count} clients are waiting for n{node} to reply")
         })
     }

@@ -203,7 +203,10 @@ fn step_as_json(millis: u128, action: &Action, has_cuts: bool) -> String {
         }
         _ => String::new(),
     };
-    format!(r#"{{"at":{millis},"kind":"{kind}","hasCuts":{has_cuts}{link}}}"#)
+    let node = action
+        .target_node()
+        .map_or("null".into(), |it| it.to_string());
+    format!(r#"{{"at":{millis},"kind":"{kind}","node":{node},"hasCuts":{has_cuts}{link}}}"#)
 }
 
 /// The value for the user's next request: 11, or one more than the highest that the story uses.

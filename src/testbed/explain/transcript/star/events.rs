@@ -14,7 +14,7 @@ use super::logs::list_log_rows;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::transcript::warm_up;
 use crate::nodes::program::Program;
-use crate::recording::reader::{Message, Operation, Passage, Recorded};
+use crate::recording::reader::{Message, Operation, Party, Passage, Recorded};
 use crate::story::{Action, Story};
 use crate::support::words::abridge;
 use crate::workloads::Mark;
@@ -261,8 +261,8 @@ pub fn list_events<'a>(
 /// Lists the story's steps, each with its place in the recording, and what became of its
 /// requests.
 ///
-/// The recording has one client operation for each request, in the same order, so the nth request
-/// gets the place of the nth operation. The operations that are left over are the testbed's final
+/// The recording has one client operation for each request, so the nth request to a node gets the
+/// place of the nth operation there. The operations that are left over are the testbed's final
 /// reads, which are not listed.
 fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'a>)> {
     let mut operations = run.operations.iter();
@@ -279,28 +279,46 @@ fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'
         return events;
     }
 
+    let list_own = |node| operations.clone().filter(move |it| it.node == Some(node));
+    let mut operations_by_node = Vec::from_iter((0..story.nodes).map(list_own));
     let mut previous = run.began;
     for (time, action) in &story.actions {
-        // Only a request has a target node.
+        let earliest = Mark {
+            index: previous.index,
+            time: previous.time.max(*time),
+        };
+
+        // Only a request has a target node. If it waits for a restart, later steps overtake it.
         if let Some(node) = action.target_node()
-            && let Some(operation) = operations.next()
+            && let Some(operation) = operations_by_node[node].next()
         {
             events.extend(Exchange::new(story, run, node, operation).list_events());
-            previous = operation.begun;
+            if !is_starting(run, node, earliest) {
+                previous = operation.begun;
+            }
             continue;
         }
 
         // If the step kills or starts a node, `find_outage` finds it in the recording. Any other
         // step is placed at its scripted time, but not before the previous step.
-        let earliest = Mark {
-            index: previous.index,
-            time: previous.time.max(*time),
-        };
         let at = find_outage(run, action, earliest).unwrap_or(earliest);
         events.push((at, Event::Step(action)));
         previous = at;
     }
     events
+}
+
+/// Whether `node` has been restarted, and has yet to reply to `init`.
+fn is_starting(run: &Recorded<'_>, node: usize, now: Mark) -> bool {
+    let outage = run.outages[node].iter().rfind(|it| it.start <= now);
+    let Some(start) = outage.and_then(|it| it.end).filter(|at| *at <= now) else {
+        return false;
+    };
+
+    !run.messages_after(start)
+        .iter()
+        .take_while(|it| it.sent.time <= now.time)
+        .any(|it| it.src == Party::Node(node) && it.kind() == "init_ok")
 }
 
 /// Where the recording has a step that kills or starts a node, if `action` is one.

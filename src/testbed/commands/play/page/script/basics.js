@@ -16,6 +16,7 @@
  * @typedef {object} Step
  * @property {number} at
  * @property {'say' | 'request' | 'lose' | 'kill' | 'start' | 'cut' | 'heal' | 'end' | 'other'} kind
+ * @property {number | null} node The node that a request goes to.
  * @property {boolean} hasCuts Whether any link is cut after it.
  * @property {number[]} [link] Only for `lose ... either`.
  *

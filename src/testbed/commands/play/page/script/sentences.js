@@ -33,14 +33,16 @@ const findRequest = (words, told) => {
 };
 
 /**
- * Finds the event of each of the story's steps, if it has one. The recording has them in order.
+ * Finds the event of each of the story's steps, if it has one. The recording has them in order,
+ * except that a request to a restarting node waits for it.
  * @type {() => (Moment | undefined)[]}
  */
 const findStepEvents = () => {
-  const [requests, outages] = [[...run.requests], [...run.outages]];
+  const requests = allNodes().map(node => run.requests.filter(each => each.node === node));
+  const outages = [...run.outages];
   let nextCut = 1;
-  return story.steps.map(({kind, hasCuts}) => {
-    if (kind === 'request') return requests.shift();
+  return story.steps.map(({kind, node, hasCuts}) => {
+    if (kind === 'request') return requests[Number(node)]?.shift();
     if (kind === 'kill' || kind === 'start') return outages.shift();
     if (kind !== 'cut' && kind !== 'heal') return undefined;
 
@@ -109,7 +111,8 @@ const orderSteps = events => {
 
     const moment = events[index] ?? {t: at};
     const own = caption ?? sentences.find(({key}) => key && key === moment.key);
-    if (own) previous = own;
+    const hasWaited = kind === 'request' && moment.t > at;
+    if (own) previous = hasWaited ? previous : own;
     else if (previous?.at === moment.t) [moment.key, moment.isAfter] = [previous.key, true];
     else moment.key = START_OF_INSTANT;
     run.steps.push(moment);
