@@ -102,6 +102,7 @@ impl<I: Item> Link<I> {
     /// Seeds the round-trip estimate from another link. Later samples refine it.
     pub fn set_round_trip_estimate(&mut self, estimate: &RoundTrip) {
         self.round_trip = estimate.clone();
+        self.round_trip.forget_unconfirmed();
     }
 
     /// Sends this node's digest, and asks where the neighbour's stream ends once it includes
@@ -238,6 +239,7 @@ impl<I: Item> Link<I> {
             self.request_digest();
         }
         if has_restarted {
+            self.round_trip.forget_unconfirmed();
             self.window = Window::default();
             self.incoming = Incoming::default();
             self.announced = None;

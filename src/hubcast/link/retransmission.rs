@@ -198,10 +198,13 @@ impl<I: Item> Link<I> {
         }
         self.measured_at = Some(now);
 
-        // A trip that began before the last timeout may include the outage.
+        // A trip that began before the last timeout may include the outage. So may one that would
+        // have timed out, but had no timer, as after `request_echo`.
         let was_measured = self.round_trip.is_measured();
         let was_suspect = self.is_suspect() || Some(start) <= self.timed_out_at;
-        self.round_trip.sample(now - start, was_suspect);
+        let is_overdue = now - start > self.timeout() && self.grace_until.is_none();
+        self.round_trip
+            .sample(now - start, was_suspect || is_overdue);
 
         if !self.round_trip.is_measured() {
             // The sample was implausible. Take another to see if the network really is that slow.

@@ -101,6 +101,11 @@ impl RoundTrip {
         }
     }
 
+    /// Forgets a long sample that awaits confirmation, so that another outage cannot confirm it.
+    pub(super) fn forget_unconfirmed(&mut self) {
+        self.unconfirmed = None;
+    }
+
     /// Adds `time` to both moving averages, with a weight of 1/`samples` (at most 1/2).
     fn update_averages(&mut self, time: Duration, samples: u32) {
         let time = time.min(self.smoothed * MAX_SAMPLE_RATIO);

@@ -44,11 +44,24 @@ scripts! {
         4600   < ack 1 echo 2300                 = trip 2300; round trip 2300
     "
 
+    fn late_echo_needs_confirming_even_without_a_timer(new_link) "
+        0      request echo                      > ack 0 probe
+        9000   < ack 0 echo 0                    > ack 0 probe = trip 9000; not measured
+        18000  < ack 0 echo 9000                 = trip 9000; round trip 9000
+    "
+
+    fn second_crash_does_not_confirm_the_first(new_link) "
+        0      request echo                      > ack 0 probe
+        9000   < ack 0 echo 0                    > ack 0 probe = trip 9000; not measured
+        18000  < ack 0 epoch 701                 > sync probe = restarted
+        18001  < ack 0 echo 9000                 > ack 0 probe = trip 9001; not measured
+    "
+
     fn first_sample_spanning_a_timeout_needs_confirming(new_link) "
         0      send 0                            > delta 0
         2250                                     > delta 0 probe
         2300   < ack 1                           = healthy
-        2301   < ack 1 echo 0                    > ack 0 probe = trip 2301; not measured
+        2301   < ack 1 echo 0 held 300           > ack 0 probe = trip 2001; not measured
     "
 
     fn hold_time_is_subtracted_from_the_sample(new_link) "
@@ -78,6 +91,16 @@ scripts! {
                stop
         5250   < ack 1 echo 0                    = not measured
     "
+}
+
+#[test]
+fn another_links_outage_confirms_no_sample() {
+    let mut other = crate::link::RoundTrip::default();
+    other.sample(Duration::from_secs(9), true);
+
+    let mut seeded = new_link();
+    seeded.link.set_round_trip_estimate(&other);
+    seeded.play("9000 < ack 0 echo 0 > ack 0 probe = trip 9000; not measured");
 }
 
 #[test]

@@ -187,6 +187,7 @@ impl Player {
             ("ping routinely", _) => link.ping_routinely(self.now),
             ("probe if suspect", _) => link.probe_if_suspect(self.now, ResendCause::Recovery),
             ("probe before sync", _) => link.probe_before_sync(),
+            ("request echo", _) => link.request_echo(),
             ("request digest", _) => link.request_digest(),
             ("request stream end", _) => link.request_stream_end(),
             ("close", _) => link.close(),
