@@ -4,7 +4,7 @@ use super::super::{MAX_REPEATED, min_voters};
 use super::cluster::{Violation, is_majority};
 use super::node::{LARGE, Mode};
 use super::world::{Random, World};
-use crate::test_size::full_or_reduced;
+use crate::test_size::{full_or_reduced, seeds};
 
 /// The length of the faulty phase, in steps.
 const STEPS: usize = 250;
@@ -305,12 +305,4 @@ fn invariants_hold_under_many_random_faults() {
         Mode::Node,
         seeds(full_or_reduced("1000-20000", "1000-1200")),
     );
-}
-
-/// The seeds to run: `default`, or those in the environment, as in
-/// `SEEDS=1000-20000 cargo test consensus::tests::random -- --ignored --nocapture`.
-fn seeds(default: &str) -> std::ops::Range<u64> {
-    let seeds = std::env::var("SEEDS").unwrap_or(default.to_owned());
-    let (first, last) = seeds.split_once('-').unwrap_or(("0", &seeds));
-    first.parse().unwrap()..last.parse().unwrap()
 }

@@ -1,0 +1,74 @@
+//! Searches for wrong verdicts: runs random stories and options through the real commands, in
+//! virtual time, and checks each result against the manual.
+//!
+//! `SEEDS=1000-6000 ./run.sh test-long wrong_verdicts` tries other seeds.
+
+#[path = "../support/processes.rs"]
+mod processes;
+#[path = "../support/random.rs"]
+mod random;
+mod recording;
+mod rules;
+mod runs;
+#[path = "../support/star_edit.rs"]
+mod star_edit;
+mod story;
+#[path = "../support/size.rs"]
+mod test_size;
+
+use std::ops::Range;
+
+use processes::empty_dir;
+use story::Story;
+
+fn search_stories(name: &str, seeds: Range<u64>) {
+    let dir = empty_dir(name);
+    story::write_deaf_star(&dir);
+
+    for seed in seeds {
+        let story = Story::draw(seed);
+        if let Err(rule) = rules::check(&dir, &story) {
+            let story = story.shrink(|shorter| rules::check(&dir, shorter) == Err(rule));
+            let (dir, args) = (dir.display(), story.node.args());
+            panic!(
+                "seed {seed} breaks the rule that {rule}:\n\
+                 # In {dir}: hubcast trace FILE {args}\n{story}"
+            );
+        }
+    }
+}
+
+fn search_runs(name: &str, seeds: Range<u64>) {
+    for seed in seeds {
+        let args = runs::draw(seed);
+        if let Err(problem) = runs::check(&empty_dir(name), &args) {
+            panic!("seed {seed}: {problem}\n./run.sh {args}");
+        }
+    }
+}
+
+#[test]
+fn a_few_random_stories_get_the_right_verdict() {
+    search_stories("few-stories", 0..8);
+}
+
+#[test]
+fn correct_nodes_pass_a_few_random_runs() {
+    search_runs("few-runs", 0..4);
+}
+
+mod cpu_bound {
+    use crate::test_size::{full_or_reduced, seeds};
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn search_stories_for_wrong_verdicts() {
+        crate::search_stories("stories", seeds(full_or_reduced("3000", "500")));
+    }
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn search_runs_for_wrong_verdicts() {
+        crate::search_runs("runs", seeds(full_or_reduced("2000", "200")));
+    }
+}

@@ -1,0 +1,124 @@
+//! Runs a command, and reads what it recorded, without any of the testbed's code.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use hubcast::json::Json;
+
+/// A line of one of a run's files.
+pub type Line = Json<'static>;
+
+/// What a command printed and recorded. Times are in microseconds.
+pub struct Recording {
+    status: Option<i32>,
+    screen: String,
+    pub results: Line,
+    history: Vec<Line>,
+    messages: Vec<Line>,
+}
+
+/// A client's operation.
+pub struct Operation<'a> {
+    pub invoke: &'a Line,
+    /// Its last line, if it succeeded.
+    pub ok: Option<&'a Line>,
+}
+
+impl Recording {
+    /// Runs a `command` whose run is kept under this `name`. Returns its stderr if it has no result.
+    pub fn of(command: &mut Command, name: &str) -> Result<Recording, String> {
+        let dir = command.get_current_dir().unwrap();
+        let dir = dir.join("target/runs").join(name);
+        let _ = fs::remove_dir_all(&dir);
+
+        let output = command.output().unwrap();
+        if !dir.join("results.json").exists() {
+            return Err(String::from_utf8(output.stderr).unwrap());
+        }
+
+        Ok(Recording {
+            status: output.status.code(),
+            screen: String::from_utf8(output.stdout).unwrap(),
+            results: read_lines(&dir.join("results.json")).remove(0),
+            history: read_lines(&dir.join("history.jsonl")),
+            messages: read_lines(&dir.join("messages.jsonl")),
+        })
+    }
+
+    pub fn has_passed(&self) -> bool {
+        text(&self.results, "verdict") == "PASS"
+    }
+
+    pub fn problems(&self) -> impl Iterator<Item = &str> {
+        list(&self.results, "problems")
+            .iter()
+            .flat_map(Json::as_str)
+    }
+
+    /// Whether the screen, the exit code and `results.json` agree. Nothing stalls in virtual time,
+    /// so no run is inconclusive.
+    pub fn has_one_verdict(&self) -> bool {
+        let labels = self.screen.lines().filter_map(|it| it.split(':').next());
+        let shown = labels.filter(|it| ["PASS", "FAIL", "INCONCLUSIVE"].contains(it));
+        let has_problems = self.problems().next().is_some();
+
+        let (verdict, status) = if has_problems {
+            ("FAIL", 1)
+        } else {
+            ("PASS", 0)
+        };
+        shown.eq([verdict])
+            && text(&self.results, "verdict") == verdict
+            && self.status == Some(status)
+    }
+
+    /// The lines of `messages.jsonl` with one of these events.
+    pub fn events(&self, kinds: &[&str]) -> impl Iterator<Item = &Line> {
+        let lines = self.messages.iter();
+        lines.filter(|it| kinds.contains(&text(it, "event")))
+    }
+
+    pub fn timeouts(&self) -> impl Iterator<Item = &Line> {
+        let lines = self.history.iter();
+        lines.filter(|it| text(it, "event") == "timeout")
+    }
+
+    /// The operations of these types. A client has one at a time.
+    pub fn operations(&self, kinds: &[&str]) -> Vec<Operation<'_>> {
+        let mut operations = Vec::new();
+        for (index, invoke) in self.history.iter().enumerate() {
+            if text(invoke, "event") == "invoke" && kinds.contains(&text(invoke, "op")) {
+                let mut later = self.history[index + 1..].iter();
+                let end = later.find(|it| it.get("client") == invoke.get("client"));
+                let ok = end.filter(|it| text(it, "event") == "ok");
+                operations.push(Operation { invoke, ok });
+            }
+        }
+        operations
+    }
+}
+
+fn read_lines(path: &Path) -> Vec<Line> {
+    let parse = |line: &str| Json::parse(line.as_bytes()).unwrap().to_static();
+    fs::read_to_string(path)
+        .unwrap()
+        .lines()
+        .map(parse)
+        .collect()
+}
+
+/// A string field; empty if it is missing.
+pub fn text<'a>(line: &'a Line, name: &str) -> &'a str {
+    line.get(name).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// An integer field; 0 if it is missing.
+pub fn int(line: &Line, name: &str) -> i64 {
+    line.get(name).and_then(Json::as_int).unwrap_or_default()
+}
+
+/// A list field; empty if it is missing.
+pub fn list<'a>(line: &'a Line, name: &str) -> &'a [Line] {
+    line.get(name).and_then(Json::as_array).unwrap_or_default()
+}

@@ -1,0 +1,211 @@
+//! The rules of `src/docs/stories.md` and `results-json.md`, worked out again from a recording.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use hubcast::json::Json;
+
+use crate::processes::trace_story;
+use crate::recording::{Line, Recording, int, list, text};
+use crate::story::{Node, RECOVERY_MS, Story};
+
+/// The first rule that is broken, if any.
+type Checked = Result<(), &'static str>;
+
+/// A set of a [`Story`]'s writes, with one bit for each.
+type Writes = i64;
+
+const READS: [&str; 2] = ["read", "poll"];
+
+/// Traces a story in `dir`, and checks all rules.
+pub fn check(dir: &Path, story: &Story) -> Checked {
+    let run = trace(dir, story)?;
+    check_timeouts(&run)?;
+    check_restarts(story, &run)?;
+    check_recovery(story, &run)?;
+    check_files(story, &run)?;
+    check_verdict(story, &run)?;
+
+    let captioned = trace(dir, &story.with_captions())?;
+    require(
+        captioned.events(&["send"]).eq(run.events(&["send"]))
+            && captioned.problems().eq(run.problems()),
+        "captions change no message and no verdict",
+    )
+}
+
+fn trace(dir: &Path, story: &Story) -> Result<Recording, &'static str> {
+    let mut command = trace_story(dir, story.to_string(), story.node.args());
+    // This has the deaf star compiled only once.
+    command.env("HUBCAST_BUILDS", dir);
+
+    let run = Recording::of(&mut command, "trace").map_err(|error| {
+        // Shrinking makes invalid stories, which must not pass for a crash of the testbed.
+        if error.contains("my.story, line") {
+            "the story is valid"
+        } else {
+            "a valid story has a result"
+        }
+    })?;
+    require(
+        run.has_one_verdict(),
+        "the screen, the exit code and results.json agree",
+    )?;
+    Ok(run)
+}
+
+fn require(holds: bool, rule: &'static str) -> Checked {
+    if holds { Ok(()) } else { Err(rule) }
+}
+
+fn check_timeouts(run: &Recording) -> Checked {
+    if has_hang(run) {
+        return require(!run.has_passed(), "a timeout before any fault fails");
+    }
+    let is_blamed = run.problems().any(|it| it.contains("did not reply within"));
+    require(!is_blamed, "an earlier fault excuses a timeout")
+}
+
+/// The star and flood reject a request only if it comes before `init`.
+fn check_restarts(story: &Story, run: &Recording) -> Checked {
+    let mut bodies = run
+        .events(&["send"])
+        .filter_map(|it| it.get("message")?.get("body"));
+    require(
+        story.node == Node::Full || bodies.all(|body| text(body, "type") != "error"),
+        "clients wait for a restarting node",
+    )
+}
+
+/// Checks a correct node whose faults are over, and that has had time to recover.
+fn check_recovery(story: &Story, run: &Recording) -> Checked {
+    let is_correct = matches!(story.node, Node::Star | Node::Full) && !may_forget(story, run);
+    let is_healed = run.events(&["cut"]).count() == run.events(&["heal"]).count();
+    if !is_correct || !is_healed || count_running(story, run) < story.nodes || story.has_end() {
+        return Ok(());
+    }
+
+    // A `lose` or `delay` may wait a long time for its message, so go by the recording.
+    let faults = run.events(&["start", "heal", "drop", "delay"]);
+    let last_fault = faults.map(|it| int(it, "t") + int(it, "by")).max();
+    let recovered = last_fault.map_or(0, |at| at + RECOVERY_MS as i64 * 1000);
+    for write in run.operations(&[story.write]) {
+        require(
+            write.ok.is_some() || int(write.invoke, "t") < recovered,
+            "a correct node acknowledges every write ten seconds after the last fault",
+        )?;
+    }
+
+    require(
+        run.has_passed() || find_acknowledged(story, run) == 0,
+        "a correct node passes once its faults are over",
+    )
+}
+
+fn check_files(story: &Story, run: &Recording) -> Checked {
+    require(
+        find_final_reads(run).len() == count_running(story, run),
+        "the history marks a final read for each running node",
+    )?;
+    require(
+        int(&run.results, "timeouts") == run.timeouts().count() as i64,
+        "results.json counts the recorded timeouts",
+    )?;
+
+    let faults = list(&run.results, "faults").iter();
+    let seconds = faults.filter_map(|it| it.get("end_s")?.to_string().parse::<f64>().ok());
+    let mut ends = Vec::from_iter(seconds.map(|it| (it * 1e6).round() as i64));
+    ends.sort_unstable();
+    require(
+        run.events(&["start", "heal"])
+            .map(|it| int(it, "t"))
+            .eq(ends),
+        "results.json says when each fault ended",
+    )
+}
+
+fn check_verdict(story: &Story, run: &Recording) -> Checked {
+    let final_reads = find_final_reads(run);
+    let is_everywhere = |writes: Writes| {
+        let mut reads = final_reads.values();
+        reads.all(|read| read.is_some_and(|read| read & writes == writes))
+    };
+
+    let acknowledged = find_acknowledged(story, run);
+    if acknowledged == 0 || final_reads.is_empty() {
+        return require(!run.has_passed(), "a story with nothing to check fails");
+    }
+    if !is_everywhere(acknowledged) {
+        return require(!run.has_passed(), "a failed or incomplete final read fails");
+    }
+
+    // The checkers also require what a read has returned, and a log that was forgotten may give an
+    // offset to a second message.
+    let reads = run.operations(&READS).into_iter().filter_map(|it| it.ok);
+    let returned = reads.fold(0, |all, read| all | find_returned(read));
+    let may_fail_checker =
+        !is_everywhere(returned) || story.write == "send" && may_forget(story, run);
+    require(
+        run.has_passed() || has_hang(run) || may_fail_checker,
+        "a story that meets every condition passes",
+    )
+}
+
+/// Whether a request timed out before any kill, and before any dropped or delayed message was sent.
+fn has_hang(run: &Recording) -> bool {
+    let withheld: BTreeSet<i64> = run
+        .events(&["drop", "delay"])
+        .filter(|it| it.get("copy").is_none())
+        .map(|it| int(it, "id"))
+        .collect();
+    let sent = run
+        .events(&["send"])
+        .filter(|it| withheld.contains(&int(it, "id")));
+    let mut faults = sent.chain(run.events(&["kill"]));
+
+    let first = run.timeouts().next();
+    first.is_some_and(|timeout| faults.all(|fault| int(timeout, "t") <= int(fault, "t")))
+}
+
+/// Whether a node without a journal was killed.
+fn may_forget(story: &Story, run: &Recording) -> bool {
+    !story.has_journal && run.events(&["kill"]).next().is_some()
+}
+
+fn count_running(story: &Story, run: &Recording) -> usize {
+    story.nodes + run.events(&["start"]).count() - run.events(&["kill"]).count()
+}
+
+fn find_acknowledged(story: &Story, run: &Recording) -> Writes {
+    let writes = run.operations(&[story.write]).into_iter();
+    writes
+        .filter(|write| write.ok.is_some())
+        .flat_map(|write| ["value", "msg", "delta"].map(|field| int(write.invoke, field)))
+        .sum()
+}
+
+/// What each client's final read returned; `None` if it failed. A log's may take several polls.
+fn find_final_reads(run: &Recording) -> BTreeMap<&str, Option<Writes>> {
+    let mut reads: BTreeMap<&str, Option<Writes>> = BTreeMap::new();
+    for read in run.operations(&READS) {
+        if read.invoke.get("final") == Some(&Json::Bool(true)) {
+            let returned = reads.entry(text(read.invoke, "client")).or_default();
+            if let Some(ok) = read.ok {
+                *returned.get_or_insert(0) |= find_returned(ok);
+            }
+        }
+    }
+    reads
+}
+
+/// The writes in a successful read of a set, a log or a counter.
+fn find_returned(read: &Line) -> Writes {
+    let at = |pair: &Line, index: usize| pair.as_array().unwrap()[index].as_int().unwrap();
+    let values = list(read, "ranges")
+        .iter()
+        .flat_map(|it| at(it, 0)..=at(it, 1));
+    let log = read.get("msgs").into_iter().flat_map(|it| list(it, "0"));
+
+    let writes = values.chain(log.map(|it| at(it, 1)));
+    writes.fold(int(read, "value"), |all, write| all | write)
+}

@@ -1,0 +1,102 @@
+//! A correct node passes every workload under random options, with the faults that it survives.
+
+use std::path::Path;
+
+use hubcast::workload::Name;
+
+use crate::processes::testbed;
+use crate::random::Random;
+use crate::recording::Recording;
+
+/// The only problems that a correct node may have: the parts that the command must contain, and a
+/// part of the problem. Do not add one to make a seed pass; find out whose bug it is.
+const EXCEPTIONS: &[(&[&str], &str)] = &[
+    // As in Maelstrom, an echo can reach a restarted node before `init`, and any error is wrong.
+    (&["-w echo", "kill"], "error 11"),
+    // Loss goes on during the final reads, and the node gives up on a request after a second.
+    (&["-w lin-kv", "--loss"], "its final read"),
+    // Maelstrom wants one success of each kind, and in a short run no `cas` may happen to match.
+    (&["-w lin-kv"], "no cas succeeded"),
+    // A fault can last for the whole load. The run then proves too little, and must not pass.
+    (&["--nemesis"], "succeeded, of"),
+    (&["--nemesis"], "no value became stable"),
+    (
+        &["--nemesis"],
+        "no message was both acknowledged and polled",
+    ),
+    (&["--nemesis"], "no transaction depends on another"),
+    // A short run can end before the nemesis gets to a kill, which a strict run requires.
+    (&["kill", "--strict"], "no node was killed"),
+];
+
+/// Draws the arguments of a run.
+pub fn draw(seed: u64) -> String {
+    let mut random = Random::new(seed);
+    let is_star = random.chance(15);
+    let (workload, _) = random.pick(&Name::ALL);
+    let workload = if is_star {
+        "broadcast --bin star"
+    } else {
+        workload
+    };
+
+    let mut args = format!(
+        "test -w {workload} --virtual --seed {seed} --node-count {} --rate {} --time-limit {} \
+         --latency {}",
+        random.pick(&[1, 2, 3, 3, 5, 5, 7]),
+        random.pick(&[5, 10, 20]),
+        random.pick(&[5, 10, 20]),
+        random.pick(&[0, 10, 100, 100, 300]),
+    );
+
+    // The star does not survive a kill. Two workloads do so even without a journal.
+    let is_volatile = ["echo", "unique-ids"].contains(&workload) && random.chance(60);
+    let mut faults = vec!["partition", "pause"];
+    faults.retain(|_| random.chance(40));
+    if is_volatile || !is_star && random.chance(40) {
+        faults.push("kill");
+    }
+    if !faults.is_empty() {
+        let interval = random.pick(&["0.3", "1", "3", "10"]);
+        args += &format!(
+            " --nemesis {} --nemesis-interval {interval}",
+            faults.join(",")
+        );
+    }
+    if is_volatile {
+        args += " --volatile";
+    }
+
+    let spread = random.pick(&["--latency-dist uniform", "--latency-dist exponential"]);
+    for option in [
+        spread,
+        "--loss 0.05",
+        "--duplicate 0.2",
+        "--concurrency 4n",
+        "--strict",
+    ] {
+        if random.chance(25) {
+            args += &format!(" {option}");
+        }
+    }
+    args
+}
+
+/// Runs the testbed in `dir` with the arguments from [`draw`]. The error says what is wrong.
+pub fn check(dir: &Path, args: &str) -> Result<(), String> {
+    let workload = args.split(' ').nth(2).unwrap();
+    let run = Recording::of(&mut testbed(dir, args), &format!("test-{workload}"))?;
+    if !run.has_one_verdict() {
+        return Err("the screen, the exit code and results.json disagree".into());
+    }
+
+    let is_excepted = |problem: &str| {
+        EXCEPTIONS.iter().any(|(options, part)| {
+            options.iter().all(|it| args.contains(it)) && problem.contains(part)
+        })
+    };
+    match run.problems().find(|problem| !is_excepted(problem)) {
+        Some(problem) => Err(format!("a correct node fails: {problem}")),
+        None => Ok(()),
+    }
+}
