@@ -23,7 +23,7 @@ use super::message::{self, Field, Fields, Value};
 /// 390 ms. Challenge 3d allows a median of 400 ms and a maximum of 600 ms.
 const BATCH_TIME: Duration = Duration::from_millis(190);
 
-/// How long an ack waits for a delta to ride on. After that, a delta is sent for its sake.
+/// How long an ack waits for a delta to ride on. After that, a delta is sent just to carry it.
 const ACK_DELAY: Duration = Duration::from_millis(1000);
 
 /// How long a node waits for an ack before retransmitting. This must exceed one round trip
@@ -223,8 +223,8 @@ impl Link {
             self.ack_at = Some(now);
         }
 
-        // Jumping to `end` is safe only because every delta starts at an ack of ours. We thus have
-        // all the values before `offset`, unless we have restarted since.
+        // Jumping to `end` is safe only because `offset` is a count that we acknowledged earlier.
+        // So we already have every value before it, unless we have restarted since.
         self.received = self.received.max(end);
     }
 

@@ -10,7 +10,7 @@
 //! ```
 
 use std::cmp::Ordering;
-use std::fmt::Display;
+use std::fmt::{self, Display, Formatter};
 use std::io::Write;
 use std::rc::Rc;
 
@@ -54,7 +54,8 @@ fn respell_numbers(json: &mut Json) {
     }
 }
 
-/// A field to write: its name, and something that prints as JSON.
+/// A field to write: its name, and something that prints as JSON. Text needs [`json::string`],
+/// because a `&str` prints without its quotes.
 pub type Field<'a> = (&'static str, &'a dyn Display);
 
 /// Appends a message of type `kind` and a line break to `out`.
@@ -73,7 +74,7 @@ pub fn write(out: &mut Vec<u8>, src: &str, dest: &str, kind: &str, fields: &[Fie
 }
 
 /// A received message.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub struct Message<'a> {
     /// The sender's name: `n3` for a node, `c7` for a client.
     pub src: &'a str,
@@ -116,7 +117,7 @@ impl<'a> Message<'a> {
 }
 
 /// Maelstrom's error codes. Each of these promises that the request has had no effect.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub enum ErrorCode {
     NotSupported = 10,
     TemporarilyUnavailable = 11,
@@ -132,6 +133,7 @@ impl ErrorCode {
 }
 
 /// Why a request was rejected.
+#[derive(Debug)]
 pub struct Refusal {
     code: ErrorCode,
     text: String,
@@ -145,7 +147,7 @@ impl From<String> for Refusal {
 }
 
 /// The fields of a JSON object. If one is missing or invalid, the error says what it must be.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub struct Fields<'a>(&'a [(String, Json)]);
 
 impl<'a> Fields<'a> {
@@ -274,6 +276,13 @@ impl Value {
     }
 }
 
+/// A value prints as its JSON, so it can go in a [`Field`].
+impl Display for Value {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
 /// Shorter values come first, so that a `read` lists 9 before 10.
 impl Ord for Value {
     fn cmp(&self, other: &Value) -> Ordering {
@@ -292,8 +301,3 @@ pub fn list<'a>(values: impl IntoIterator<Item = &'a Value>) -> String {
     let texts = Vec::from_iter(values.into_iter().map(|Value(text)| text.as_ref()));
     format!("[{}]", texts.join(","))
 }
-
-/// This is no part of the protocol, and a port needs none. The testbed recognises a star by these
-/// bytes, and can then run it in virtual time. `used` keeps the compiler from dropping them.
-#[used]
-static SIGNATURE: [u8; 23] = *b"hubcast-library-4f1c9a7";

@@ -9,6 +9,18 @@ const TIMER: &str = "self.retransmit_at = (count > 0).then_some(now + RETRANSMIT
 /// The first line of the star's `main`.
 const START: &str = "let mut star = Star::default();";
 
+/// A student's module, which reaches the star's by either path and prints their types.
+const OWN_MODULE: &str = r#"
+#[allow(dead_code)]
+pub mod own {
+    use crate::message::{Message, Refusal};
+
+    fn show(all: (crate::link::Link, super::link::Delta, Message<'_>, Refusal)) {
+        dbg!(all);
+    }
+}
+"#;
+
 /// The star's project, in a path with a space.
 struct Home(PathBuf);
 
@@ -22,6 +34,10 @@ impl Home {
 
     fn edit(&self, old: &str, new: &str) {
         star_edit::replace(&self.0.join("src"), old, new);
+    }
+
+    fn add_own_module(&self) {
+        self.edit("pub mod stdio;", &format!("pub mod stdio;{OWN_MODULE}"));
     }
 
     fn command(&self, args: &str) -> Command {
@@ -96,6 +112,7 @@ fn the_transcript_has_messages_at_init_and_extra_fields() {
     let greet = "ack_at: Some(Instant::now()), ..Link::default()";
     home.edit("..Link::default()", greet);
     home.edit("] = &[", r#"] = &[("run", &77),"#);
+    home.add_own_module();
 
     // Every file has the execute bit on many shared folders.
     home.shell("chmod +x src/star.rs; printf 'nodes 2\\n500 end' >a.story");
@@ -231,6 +248,16 @@ fn any_other_source_runs_in_real_time() {
 }
 
 #[test]
+fn a_node_that_borrows_only_json_and_message_is_not_simulated() {
+    let home = Home::new("borrowed");
+    let node = "mod json; mod message; pub fn main() {}";
+    fs::write(home.0.join("src/star/node.rs"), node).unwrap();
+
+    let exited = home.run(2, "efficient --virtual --bin src/star/node.rs");
+    exited.stderr.assert_contains("leave --virtual out");
+}
+
+#[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_killed_command_leaves_no_build() {
     let home = Home::new("killed");
@@ -250,8 +277,17 @@ fn a_killed_command_leaves_no_build() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_project_passes_its_tests_and_its_build_is_not_the_installed_star() {
+fn an_extended_project_passes_its_tests_and_is_not_the_installed_star() {
     let home = Home::new("cargo");
+    home.add_own_module();
+
+    let readme = fs::read_to_string(home.0.join("README.md")).unwrap();
+    let (_, rest) = readme.split_once("```rust\n").unwrap();
+    let (echo, rest) = rest.split_once("```").unwrap();
+    let check = rest.lines().find_map(|it| it.strip_prefix("hubcast "));
+    home.edit(r#""read" =>"#, &format!(r#"{echo} "read" =>"#));
+    home.run(0, check.unwrap());
+
     let cargo = "cargo test --target-dir target && cargo clippy --all-targets -- -D warnings";
     home.shell(cargo).stdout.assert_contains("tests::cluster::");
 
