@@ -134,18 +134,23 @@ fn a_star_that_never_acks_passes_with_a_warning() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_story_for_ports_ends_in_silence_only_without_their_bugs() {
+fn the_story_for_ports_passes_in_silence_only_without_their_bugs() {
     let story = quote(root().join("src/lesson/stories/port.story"));
     let args = format!("trace {story} --bin star");
     run(0, "port", &args).stdout.assert_contains("silence");
 
-    let takes_stale_acks = ("ack <= self.acked || ", "");
+    // As in Python, going backwards does not crash.
+    let takes_stale_acks = (
+        "if ack <= self.acked",
+        "self.acked = self.acked.min(ack); if ack <= self.acked",
+    );
     let ignores_duplicates = ("!values.is_empty()", "end > self.received");
-    for (edit, status) in [(takes_stale_acks, 1), (ignores_duplicates, 0)] {
+    let trace = |status: i32, edit: (&str, &str)| {
         let dir = compile_edit("port", edit, STEPPER);
-        let stdout = run_command(status, testbed_beside(&dir, &args)).stdout;
-        stdout.assert_lacks("silence");
-    }
+        run_command(status, testbed_beside(&dir, &args)).stdout
+    };
+    trace(1, takes_stale_acks).assert_contains("n1 is missing 13");
+    trace(0, ignores_duplicates).assert_lacks("silence");
 }
 
 #[test]
