@@ -44,6 +44,7 @@ pages! {
     "timetable.md" => the_timetable
     "../docs/README.md" => reference
     "../docs/star.md" => star
+    "../docs/working-on-the-star.md" => working_on_the_star
     "../docs/installing.md" => installing
     "../docs/testing.md" => testing_your_node
     "../docs/failures.md" => failures
