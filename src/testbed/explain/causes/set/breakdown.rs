@@ -161,18 +161,20 @@ impl MessageBreakdown {
         }
     }
 
-    /// Gives the repeats' interval. The round trip matters only if they left before the reply came.
+    /// Gives the repeats' interval and the round trip. That matters even if they followed a reply,
+    /// which may have come after its call had timed out.
     fn describe_repeats(&self) -> String {
         let remark = if 2 * self.answered_repeats > self.count(&[Purpose::Repeat]) {
-            "most were sent after a successful reply had arrived".into()
+            "; most were sent after a successful reply had arrived"
         } else {
-            format!(
-                "a round trip takes {} on the wire",
-                duration(self.round_trip)
-            )
+            ""
         };
-        let delay = duration(self.repeat_delay);
-        format!("repeated an earlier message, typically after {delay} ({remark})")
+
+        let (delay, round_trip) = (duration(self.repeat_delay), duration(self.round_trip));
+        format!(
+            "repeated an earlier message, typically after {delay} (a round trip takes \
+             {round_trip} on the wire{remark})"
+        )
     }
 
     /// Says how many values went into one message.
@@ -377,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn repeats_after_a_successful_reply_are_not_put_down_to_the_timer() {
+    fn repeats_come_with_the_round_trip_and_any_successful_reply() {
         let on_a_timer = [300, 400, 500];
         let too_soon = [210, 230, 250];
         for (reply, repeats, is_answered) in [
@@ -398,7 +400,7 @@ mod tests {
                 is_answered,
                 "{reply}: {text}"
             );
-            assert_eq!(text.contains("round trip"), !is_answered, "{reply}: {text}");
+            text.assert_contains("40 ms");
         }
     }
 
