@@ -6,6 +6,7 @@
 //! A *register* is one key's state: its latest value, and what each node has read and written.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use hubcast::json::Json;
 use hubcast::workload::Name;
@@ -27,6 +28,12 @@ pub struct Key {
     service: usize,
     /// The key, as JSON text.
     pub(super) name: String,
+}
+
+impl fmt::Display for Key {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&clip(&self.name))
+    }
 }
 
 /// An annotation on a message, and the earlier write that it refers to.

@@ -167,9 +167,14 @@ fn a_high_sum_is_shown_with_the_first_write_above_all_increments() {
         (300, "a", 21),
         (600, "a", 40),
     ];
-    for (last_delta, sum) in [(10, 40), (10, 21), (-3, 40)] {
+    for (last_delta, sum) in [(10, 40), (10, 21), (10, 41), (-3, 40)] {
         let text = explain_writes(&writes, last_delta, sum);
-        text.assert_contains_all(&["value=7", "value=14", "write at 0.201 s"]);
+        text.assert_contains_all(&[
+            "value=7",
+            "value=14",
+            "write at 0.201 s",
+            r#"key "a" to 14"#,
+        ]);
         text.assert_lacks("value=21");
         text.assert_lacks("sent no message");
     }
@@ -178,7 +183,8 @@ fn a_high_sum_is_shown_with_the_first_write_above_all_increments() {
 #[test]
 fn keys_are_added_up_only_if_that_gives_the_high_sum() {
     let writes = [(100, "a", 6), (200, "b", 6), (600, "b", 16)];
-    explain_writes(&writes, 10, 22).assert_contains("write at 0.201 s");
+    explain_writes(&writes, 10, 22)
+        .assert_contains_all(&["write at 0.201 s", r#"total of key "b""#]);
     explain_writes(&writes, 10, 32).assert_lacks("seq-kv  write");
 }
 
@@ -195,6 +201,44 @@ fn a_key_that_holds_no_sum_is_not_blamed() {
 
     let with_decrements = [(100, "plus", 7), (600, "minus", 9)];
     explain_writes(&with_decrements, -9, 12).assert_lacks("seq-kv  write");
+}
+
+#[test]
+fn a_key_that_starts_too_high_is_blamed_only_if_it_holds_the_sum() {
+    let writes = [(1, "early", 1), (100, "early", 18)];
+    explain_writes(&writes, 10, 34).assert_lacks("seq-kv  write");
+    explain_writes(&writes, 10, 18).assert_contains("write at 0.002 s");
+
+    let with_sum = [(1, "early", 1), (100, "a", 14)];
+    explain_writes(&with_sum, 10, 34).assert_contains("write at 0.101 s");
+}
+
+/// Explains n0's final read of `sum` instead of 7. n1 sends it bumps of 0 and 3, whose `reply` is
+/// dropped. Then n1 repeats both, and sends a bump of 4.
+fn explain_bumps(reply: &str, sum: i64) -> String {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    sample.add_op([10, 11], (1, "n1"), r#""op":"add","delta":3"#, "");
+    sample.add_op([600, 601], (1, "n1"), r#""op":"add","delta":4"#, "");
+    for (at, by) in [(100, 0), (200, 3), (300, 0), (400, 3), (700, 4)] {
+        let bump = format!(r#""type":"bump","by":{by},"msg_id":{at}"#);
+        sample.send([at, at + 1], "n1", "n0", &bump);
+    }
+    for at in [100, 200] {
+        sample.drop(at + 2, "n0", "n1", &reply.replace("ID", &at.to_string()));
+    }
+
+    sample.add_op([900, 910], (0, "n0"), READ, &format!(r#""value":{sum}"#));
+    sample.explain(None).timeline().text(200)
+}
+
+#[test]
+fn a_high_sum_is_shown_with_a_retry_after_a_dropped_reply() {
+    let rows = ["0.200 s  n1", "0.202 s  n0", "0.400 s  n1", "0.700 s  n1"];
+    for reply in [r#""type":"bump_ok","in_reply_to":ID"#, r#""type":"ack""#] {
+        explain_bumps(reply, 10).assert_contains_all(&rows);
+        explain_bumps(reply, 3).assert_lacks("DROPPED");
+    }
+    explain_bumps(r#""type":"bump","by":1"#, 10).assert_lacks("DROPPED");
 }
 
 #[test]

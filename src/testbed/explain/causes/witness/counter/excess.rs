@@ -116,10 +116,13 @@ impl<'a> Increments<'a> {
         if singles.len() > 1 && !focus.is_too_high {
             return None;
         }
+
+        // A key that was too high before the first increment counts something else.
+        let first_add = self.adds.iter().find(|add| delta(add) != 0)?;
         singles
             .iter()
             .filter_map(find_first)
-            .filter(|it| it.total <= returned)
+            .filter(|it| it.total <= returned && it.at > first_add.begun)
             .min_by_key(|it| it.call)
     }
 
@@ -142,9 +145,14 @@ impl<'a> Increments<'a> {
         witness.focus.messages = update.evidence(exchanges, &owners);
         witness.focus.is_too_high = true;
 
+        let what = if number_in(message).map(i128::from) == Some(write.total) {
+            format!("key {}", write.key)
+        } else {
+            format!("the total of key {} and others", write.key)
+        };
         let fact = format!(
-            "{}'s {} at {} took the stored sum to {}, but all positive increments begun by then \
-             add up to {}.",
+            "{}'s {} at {} took {what} to {}, but all positive increments begun by then add up \
+             to {}.",
             self.run.name(message.src),
             message.kind(),
             seconds(message.sent.time),

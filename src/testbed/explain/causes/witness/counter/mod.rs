@@ -9,6 +9,7 @@
 //! the writer had not seen.
 
 mod excess;
+mod retry;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -562,6 +563,7 @@ impl<'a> Items<'a> for Increments<'a> {
         let mut witness = Witness::from_contradiction(self.run, title, found);
         witness.focus.facts = self.describe_sums(node);
         self.add_cause(&mut witness, node, exchanges);
+        self.add_retry(&mut witness.focus, node, exchanges);
         Ok(witness)
     }
 }
