@@ -75,7 +75,7 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
         if !is_complete {
             members.push(lacks_traces);
         }
-        if result.carriers.iter().any(|it| it.unexplained > 0) {
+        if result.carriers.iter().any(|it| !it.hidden.is_empty()) {
             members.push(("has_unseen_arrivals", "true".into()));
         }
     }

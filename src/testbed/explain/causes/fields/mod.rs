@@ -18,7 +18,8 @@
 //!
 //! Finally, every item in a node's final read must have been delivered to that node. If too many
 //! were not, the nodes use another encoding, such as a bitmap, or make items up. No field then
-//! counts as carrying them, and only the mentions remain.
+//! counts as carrying them, and only the mentions remain. The number 0 alone is no sign of another
+//! encoding, because Go's `omitempty` leaves it out of messages.
 //!
 //! [`scan`] finds the fields and their numbers, and [`rules`] narrows them down.
 
@@ -29,13 +30,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::item_index::ItemIndex;
-use crate::recording::reader::{Party, Recorded};
+use crate::recording::reader::{Message, Party, Recorded};
 use crate::recording::shown::Shown;
 use crate::workloads::Mark;
 
 /// The fraction of items in final reads that may have arrived in another encoding. Above it, no
 /// field counts as carrying items.
 const MAX_UNEXPLAINED: f64 = 0.1;
+
+/// The field whose children are the message types.
+const ROOT: usize = 0;
 
 /// The path segment for any element of a list.
 const ANY_ELEMENT: &str = "[]";
@@ -74,8 +78,8 @@ pub struct Carriers {
     pub references: ItemIndex,
     /// The message types with fields that carry items; empty if none were found.
     pub kinds: BTreeSet<String>,
-    /// How many items in final reads never arrived in a known field.
-    pub unexplained: usize,
+    /// The numbers in final reads that never arrived in a known field, and 0 if messages omit it.
+    pub hidden: BTreeSet<i64>,
 }
 
 /// Finds the messages that carry these items. `reads` are sorted by start time, and may be empty.
@@ -287,6 +291,24 @@ impl<'a> Search<'a> {
         received
     }
 
+    /// The messages that may carry the item 0 by leaving it out. Each lacks a top-level candidate
+    /// field of its type that has held only other items.
+    fn find_omitted_zeros(&self) -> impl Iterator<Item = &Message<'a>> {
+        let zero = self.by_number.get(&0);
+        let may_omit_zero = move |field: &Field| {
+            field.is_candidate && zero.is_some_and(|zero| !field.distinct.contains(zero))
+        };
+
+        let messages = self.run.messages.iter().zip(&self.found);
+        messages.filter_map(move |(message, found)| {
+            let kind = self.fields[ROOT].children.get(message.kind())?;
+            let lacks_field = self.fields[*kind].children.values().any(|&field| {
+                may_omit_zero(&self.fields[field]) && found.iter().all(|it| it.field() != field)
+            });
+            (lacks_field && message.link().is_some()).then_some(message)
+        })
+    }
+
     /// Indexes messages by the items they carry in the chosen fields.
     fn find_messages(&self, is_chosen: impl Fn(&Field) -> bool) -> ItemIndex {
         let mut index = ItemIndex::new(self.items.len());
@@ -311,16 +333,24 @@ impl<'a> Search<'a> {
             has_arrived[node][item] = true;
         }
         let received = self.received_items();
-        let unexplained = received
+        let unexplained: Vec<i64> = received
             .iter()
             .filter(|&&(node, item)| !has_arrived[node][item])
-            .count();
+            .map(|&(_, item)| self.items[item].number)
+            .collect();
 
-        if unexplained as f64 > received.len() as f64 * MAX_UNEXPLAINED {
+        // A hidden 0 is excused if a message omits it, or if other items arrived in known fields.
+        let is_zero_omitted = self.find_omitted_zeros().next().is_some();
+        let is_excused = unexplained.iter().all(|number| *number == 0)
+            && (is_zero_omitted || unexplained.len() < received.len());
+        if !is_excused && unexplained.len() as f64 > received.len() as f64 * MAX_UNEXPLAINED {
             for field in &mut self.fields {
                 field.is_candidate = false;
             }
         }
+
+        let mut hidden = BTreeSet::from_iter(unexplained);
+        hidden.extend(is_zero_omitted.then_some(0));
 
         let candidates = self.fields.iter().filter(|field| field.is_candidate);
         let message_type = |field: &Field| self.fields[field.kind].name.clone();
@@ -329,7 +359,7 @@ impl<'a> Search<'a> {
             mentions: self.find_messages(|field| field.is_candidate || field.is_mention),
             references: self.find_messages(|field| field.is_candidate || field.is_reference),
             kinds: candidates.map(message_type).collect(),
-            unexplained,
+            hidden,
         }
     }
 }

@@ -166,6 +166,9 @@ impl Search<'_> {
         // the key-value services, and one more that stands for all clients.
         let parties = self.run.nodes.len() + services::NAMES.len() + 1;
         let mut knows = vec![vec![false; self.items.len()]; parties];
+        for message in self.find_omitted_zeros() {
+            knows[self.party_index(message.dest)][self.by_number[&0]] = true;
+        }
 
         for &(_, event) in &self.events {
             match event {
@@ -306,7 +309,11 @@ impl Search<'_> {
 
     /// Rule 4: removes the candidates that are not needed to explain the final reads.
     pub(super) fn keep_fewest(&mut self) {
-        let received = self.received_items();
+        let mut received = self.received_items();
+        if self.find_omitted_zeros().next().is_some() {
+            received.retain(|&(_, item)| self.items[item].number != 0);
+        }
+
         let candidates = self.candidates();
         if received.is_empty() {
             return self.prefer_suggestive_names(&candidates);

@@ -17,12 +17,9 @@
 
 use hubcast::json::Json;
 
-use super::{ANY_ELEMENT, Field, ItemEvent, ItemRange, POSITIONS, Search};
+use super::{ANY_ELEMENT, Field, ItemEvent, ItemRange, POSITIONS, ROOT, Search};
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Message, content};
-
-/// The field whose children are the message types.
-const ROOT: usize = 0;
 
 /// How many distinct items are tracked per field.
 const MAX_DISTINCT: usize = 50;

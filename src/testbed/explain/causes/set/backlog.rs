@@ -35,7 +35,8 @@ impl Values<'_> {
     /// How long values waited in the nodes early in the run and late in it, if that kept growing.
     pub fn find_growing_backlog(&self) -> Option<[Duration; 2]> {
         // A dropped message makes its values wait too, and an unreadable one makes them seem to.
-        if self.run.messages.iter().any(|it| it.dropped().is_some()) || !self.are_recognised() {
+        let has_drop = self.run.messages.iter().any(|it| it.dropped().is_some());
+        if has_drop || !self.are_recognised_except_zero() {
             return None;
         }
 

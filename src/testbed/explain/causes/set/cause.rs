@@ -90,8 +90,8 @@ impl<'a> Spread<'a> {
             return fail("no messages between nodes", text);
         }
 
-        // If any values travel in an encoding that we cannot read, "never sent" could be false.
-        if !self.values.are_recognised() {
+        // If the value may travel in an encoding that we cannot read, "never sent" could be false.
+        if !self.is_path_known() {
             let text = format!(
                 "it is missing from {names}.{}",
                 self.describe_partial_path()
@@ -124,9 +124,12 @@ impl<'a> Spread<'a> {
         let seen =
             dropped.unwrap_or_else(|| self.describe_next(self.origin, None, self.operation.begun));
 
-        let why = match self.values.carriers.unexplained {
-            0 => "the testbed recognises no values in the nodes' messages",
-            _ => "the nodes return values that the testbed did not see arrive",
+        let why = if self.values.carriers.hidden.is_empty() {
+            "the testbed recognises no values in the nodes' messages"
+        } else if self.values.are_recognised_except_zero() {
+            "the nodes' messages may leave out a 0"
+        } else {
+            "the nodes return values that the testbed did not see arrive"
         };
         format!("{seen} The rest of its path is unknown, because {why}.")
     }

@@ -29,7 +29,12 @@ pub(super) type Tallies = BTreeMap<(usize, Receipt), Tally>;
 impl Values<'_> {
     /// Whether all values that the nodes returned arrived in recognised messages.
     pub(super) fn are_recognised(&self) -> bool {
-        !self.carriers.kinds.is_empty() && self.carriers.unexplained == 0
+        !self.carriers.kinds.is_empty() && self.carriers.hidden.is_empty()
+    }
+
+    /// The same for all values but 0, which Go's `omitempty` leaves out of messages.
+    pub(super) fn are_recognised_except_zero(&self) -> bool {
+        !self.carriers.kinds.is_empty() && self.carriers.hidden.iter().all(|it| *it == 0)
     }
 
     /// How many value-carrying messages were dropped, or `None` if any was retransmitted.
@@ -91,6 +96,12 @@ impl Values<'_> {
 }
 
 impl Spread<'_> {
+    /// Whether the testbed can see this value in every message that carries it.
+    pub(super) fn is_path_known(&self) -> bool {
+        let is_hidden = self.values.carriers.hidden.contains(&self.item.number);
+        self.values.are_recognised_except_zero() && !is_hidden
+    }
+
     /// When and how a message brought the value to `node`. Returns `None` if no message did, or if
     /// a client was first.
     fn find_receipt(&self, node: usize) -> Option<(Mark, Receipt)> {

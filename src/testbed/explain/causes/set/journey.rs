@@ -44,7 +44,7 @@ impl Values<'_> {
 
     fn follow(&self, value: StableItem) -> Option<Journey> {
         let spread = self.spread(self.find_index(&value.value.to_string())?);
-        if spread.arrivals.len() < self.run.nodes.len() || !self.are_recognised() {
+        if spread.arrivals.len() < self.run.nodes.len() || !spread.is_path_known() {
             return None;
         }
         let (&last, arrival) = spread.arrivals.iter().max_by_key(|(_, it)| it.at)?;

@@ -180,34 +180,34 @@ impl Spread<'_> {
     }
 
     /// Describes the arrival of these `hops`. Nodes that got the value from the same sender at
-    /// about the same time share a sentence: "n1 and n2 receive it from n0". `remark` is given the
-    /// sentence's first message, and returns a suffix such as " (attempt 2)".
+    /// about the same time share a sentence, "n1 and n2 receive it from n0", if the rest of it is
+    /// true of each. `remark` is given a message, and returns a suffix such as " (attempt 2)".
     fn describe_deliveries(
         &self,
         hops: impl Iterator<Item = Hop>,
         remark: impl Fn(usize) -> String,
     ) -> Vec<Sentence> {
-        let mut hops: Vec<Hop> = hops.collect();
-        // Hops sort by sender and then by time, so those that share a sentence become adjacent.
-        hops.sort();
+        let mut by_ending: BTreeMap<(usize, String), Vec<Hop>> = BTreeMap::new();
+        for hop in BTreeSet::from_iter(hops) {
+            let sender = self.name(hop.src);
+            let what = hop.timing.describe(&format!("it from {sender}"));
+            let queued = self.describe_queueing(hop.message, hop.dest, hop.at);
+            let ending = format!("{what}{}{queued}", remark(hop.message));
+            by_ending.entry((hop.src, ending)).or_default().push(hop);
+        }
 
-        let share_sentence = |hop: &Hop, next: &Hop| {
-            (hop.src, hop.timing) == (next.src, next.timing)
-                && next.at.time - hop.at.time <= MERGE_WINDOW
-        };
         let mut sentences = Vec::new();
-        for group in hops.chunk_by(share_sentence) {
-            let first = group[0];
-            let mut receivers: Vec<usize> = group.iter().map(|hop| hop.dest).collect();
-            receivers.sort_unstable();
+        for ((src, ending), hops) in by_ending {
+            for group in hops.chunk_by(|hop, next| next.at.time - hop.at.time <= MERGE_WINDOW) {
+                let Hop { at, message, .. } = group[0];
+                let mut receivers: Vec<usize> = group.iter().map(|hop| hop.dest).collect();
+                receivers.sort_unstable();
 
-            let receive = self.run.subject(&receivers, ["receives", "receive"]);
-            let sender = self.name(first.src);
-            let what = first.timing.describe(&format!("it from {sender}"));
-            let queued = self.describe_queueing(first.message, first.dest, first.at);
-            let words = format!("{receive} {what}{}{queued}", remark(first.message));
-            let sentence = Sentence::at_nodes(first.at.time, &receivers, LaneMark::Received, words);
-            sentences.push(sentence.with_message(first.src, first.message));
+                let receive = self.run.subject(&receivers, ["receives", "receive"]);
+                let words = format!("{receive} {ending}");
+                let sentence = Sentence::at_nodes(at.time, &receivers, LaneMark::Received, words);
+                sentences.push(sentence.with_message(src, message));
+            }
         }
         sentences
     }
@@ -227,7 +227,7 @@ impl Spread<'_> {
 
     /// Says why a message did not deliver the value sooner; empty if no delay is known.
     fn describe_wait(&self, index: usize) -> String {
-        if !self.values.are_recognised() {
+        if !self.is_path_known() {
             return String::new();
         }
 
@@ -440,7 +440,7 @@ impl Spread<'_> {
         let has_reached_all = self.arrivals.len() == self.run.nodes.len();
         let returned = self.count_nodes(self.last_reads.len());
         match last {
-            Some((&node, arrival)) if arrival.message.is_some() && self.values.are_recognised() => {
+            Some((&node, arrival)) if arrival.message.is_some() && self.is_path_known() => {
                 self.explain_path_to(node)
             }
             Some((&node, arrival)) if arrival.message.is_none() && has_reached_all => {

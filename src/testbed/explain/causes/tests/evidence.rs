@@ -144,3 +144,61 @@ fn a_cas_that_confirms_an_old_number_is_shown() {
     }
     confirm_stale_read(20).assert_lacks("stale");
 }
+
+#[test]
+fn receivers_share_a_row_only_if_its_remark_is_true_of_each() {
+    let copy = r#""type":"copy","value":6"#;
+    let mut sample = Sample::new(&["n0", "n1", "n2", "n3"]);
+    sample.add_op([1, 2], (0, "n0"), r#""op":"broadcast","value":6"#, "");
+    sample.drop(50, "n0", "n2", copy);
+    for node in ["n1", "n2", "n3"] {
+        sample.drop(2, "n0", node, copy);
+        sample.send([100, 110], "n0", node, copy);
+    }
+
+    let text = sample.explain(Some("6")).timeline().text(200);
+    text.assert_contains("n1 and n3 receive it from n0 (attempt 2)");
+    text.assert_contains("n2 receives it from n0 (attempt 3)");
+}
+
+/// n0 gets the values 0, 5 and 6. Only 5 reaches n2.
+const WITH_ZERO: &str = r#"
+    100 c0 n0 broadcast 0
+    100 n0 n1 {"type":"copy","value":0}
+    121 n1 n2 loss {"type":"copy","value":0}
+    200 c0 n0 broadcast 5
+    200 n0 n1 {"type":"copy","value":5}
+    221 n1 n2 {"type":"copy","value":5}
+    300 c0 n0 broadcast 6
+    300 n0 n1 {"type":"copy","value":6}
+    900 c1 n1 read [[0,0],[5,6]]
+    900 c2 n2 read [[5,5]]
+"#;
+
+#[test]
+fn an_omitted_zero_hides_only_its_own_path() {
+    let never_arrives = WITH_ZERO
+        .replace("100 n0 n1", "100 n0 n1 loss")
+        .replace("121 n1 n2", "121 n0 n2")
+        .replace("[0,0],", "");
+    let is_listed_later = WITH_ZERO.replace("[[5,5]]", "[[0,0],[5,6]]")
+        + r#"500 n1 n2 {"type":"sync","values":[0,5,6]}"#;
+
+    for kept in [WITH_ZERO, &never_arrives, &is_listed_later] {
+        let omitted = kept.replace(r#","value":0"#, "");
+        for value in ["5", "6"] {
+            let [kept, omitted] = [kept, &omitted].map(|run| explanation(run, value).conclusion);
+            assert_eq!(omitted, kept.replace(r#""value":0"#, ""));
+        }
+        explanation(kept, "0").conclusion.assert_lacks("path");
+        explanation(&omitted, "0")
+            .conclusion
+            .assert_contains("path");
+    }
+}
+
+#[test]
+fn another_hidden_value_beside_zero_makes_every_path_unknown() {
+    let run = WITH_ZERO.replace(r#","value":0"#, "");
+    conclusion(&run.replace(r#""value":5"#, r#""bits":32"#)).assert_contains("unknown");
+}
