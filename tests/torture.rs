@@ -248,3 +248,53 @@ fn a_timeout_of_the_read_between_two_adds_is_only_a_warning() {
     );
     output.unwrapped().assert_contains("warning: in 'between'");
 }
+
+/// A counter that sends its only increment to each peer until that peer replies. Retries count too.
+const COUNTS_RETRIES: &str = r#"*'"bump_ok"'*) touch "acked-$client"; continue ;;
+    *'"bump"'*) sum=$((sum + 11)); body='"type":"bump_ok"' ;;
+    *'"add"'*) sum=11; body='"type":"add_ok"'
+        for peer in n0 n1; do
+            until [ -e "acked-$peer" ]; do
+                echo '{"src":"n2","dest":"'$peer'","body":{"type":"bump","by":11,"msg_id":1}}'
+                sleep 3
+            done &
+        done ;;
+    *) body="\"type\":\"read_ok\",\"value\":${sum:-0}" ;;"#;
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_dropped_reply_fails_only_a_counter_that_counts_retries() {
+    let story = include_str!("../src/testbed/torture/stories/counter/reply.story");
+    let start = |name: &str, story: &str, program: &str| {
+        let dir = empty_dir(name);
+        fs::write(dir.join("my.story"), story).unwrap();
+        write_program(&dir.join("node"), program);
+        spawn_with_pipes(testbed(&dir, "trace my.story --bin ./node"))
+    };
+
+    let buggy = format!("#!/bin/sh{}", shell_node(COUNTS_RETRIES));
+    let failing = start("reply-dropped", story, &buggy);
+    let passing = [
+        start(
+            "request-dropped",
+            &story.replace("cut n1 n2", "cut n2 n1"),
+            &buggy,
+        ),
+        start(
+            "reply-totals",
+            story,
+            include_str!("../src/lesson/programs/09-totals.py"),
+        ),
+        start(
+            "reply-seq-kv",
+            story,
+            include_str!("../src/lesson/programs/13-counter.py"),
+        ),
+    ];
+
+    let stdout = wait(failing).with_status(1).stdout;
+    stdout.assert_contains_all(&["bump_ok  (DROPPED", "read_ok value=22"]);
+    for child in passing {
+        wait(child).with_status(0);
+    }
+}

@@ -43,7 +43,7 @@ pub fn for_workload(workload: Name) -> Vec<BuiltIn> {
     };
     let counter = files!(
         "counter": "one", "twice", "each", "after", "between", "stream", "long",
-        "away", "unheard", "deaf"
+        "away", "unheard", "deaf", "reply"
     );
 
     match workload {
@@ -140,8 +140,8 @@ mod tests {
     fn every_story_has_expect_all_and_an_adjustable_final_wait() {
         for (workload, count) in [
             (Name::Broadcast, 7),
-            (Name::GCounter, 30),
-            (Name::PnCounter, 30),
+            (Name::GCounter, 33),
+            (Name::PnCounter, 33),
             (Name::Kafka, 6),
         ] {
             let stories = for_workload(workload);
