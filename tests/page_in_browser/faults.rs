@@ -50,7 +50,7 @@ fn the_faults_come_first_only_if_recovery_was_measured() {
     );
     check_columns(
         page,
-        "partition, start, heal, recovery, reached, cut off, watch",
+        "partition, start, heal, recovery, reached during the fault, cut off, watch",
     );
 
     page.eval("all('#faults button').at(-1).click()");

@@ -324,12 +324,13 @@ const showFaults = () => {
       element('span', {}, start, ' ', end),
     ];
   });
+  const reachedHeading = 'reached during the fault';
   const columns = [
     hasOnlyPartitions ? 'partition' : 'fault',
     startName,
     endName,
     'recovery',
-    'reached',
+    reachedHeading,
     'median',
     'maximum',
     data.victims_heading,
@@ -341,7 +342,7 @@ const showFaults = () => {
   const interrupted = data.interruptions ? ` ${capitalize(data.interruptions)}.` : '';
   const meanings = {
     recovery: `Recovery is the time from the ${endName} until every node has all ${ITEMS} accepted before it.${interrupted}`,
-    reached: `Reached counts the ${ITEMS} that got to every connected node during the fault, ignoring its first and last seconds, so a short fault has no count.`,
+    [reachedHeading]: `Reached counts the ${ITEMS} that got to every connected node during the fault, ignoring its first and last seconds, so a short fault has no count.`,
     median: 'The median and maximum are how long that took.',
   };
   const explanation = shown.flatMap(column => meanings[column] ?? []).join(' ');
