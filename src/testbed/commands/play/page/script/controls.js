@@ -126,7 +126,9 @@ const setUpEditing = () => {
   $('new').onclick = () => openStory(DATA.initial ?? '');
   $('again').onclick = () => openStory(editor.value);
   $('fast').onclick = () =>
-    openStory(editor.value.replace(/^(\s*latency\s+)\d+/im, (_, setting) => `${setting}100`));
+    openStory(
+      editor.value.replace(/^(\s*latency\s+)\d+/im, (_, setting) => setting + USUAL_LATENCY),
+    );
   $('savepage').onclick = async () => {
     const {page, error} = await post('page', editor.value);
     showError(error ?? abortReason, !error);

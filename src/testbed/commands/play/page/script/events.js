@@ -112,14 +112,18 @@ const drawNotes = () => {
           'not answered any read, so the page cannot show what is stored there.'
       : '',
   );
+
   const {premature} = run;
-  $('slow').hidden = !premature || !isSent(premature) || run.latency <= 100;
-  if (premature?.original)
-    setText(
-      $('slowtext'),
-      `${nameOf(premature.from)} retransmitted after ` +
-        `${Math.round(premature.sent - premature.original.sent)} ms.` +
-        ' That need not be a bug: this story slows the network down so that you can watch, ' +
-        `and a round trip takes ${2 * run.latency} ms.`,
-    );
+  $('slow').hidden = !premature || !isSent(premature);
+  if (!premature?.original) return;
+
+  const ackDelay = Math.round(findAckDelay(premature.original));
+  setText(
+    $('slowtext'),
+    `${nameOf(premature.from)} retransmitted after ` +
+      `${Math.round(premature.sent - premature.original.sent)} ms.` +
+      ' That need not be a bug: this story slows the network down so that you can watch, ' +
+      `and a round trip takes ${2 * run.latency} ms` +
+      (ackDelay ? `, plus the ${ackDelay} ms that ${nameOf(premature.to)} holds its ack.` : '.'),
+  );
 };

@@ -132,12 +132,6 @@ const isTxn = () => run.workload.startsWith('txn');
 const allNodes = () => [...Array(run.nodes).keys()];
 /** @type {(message: Message) => boolean} */
 const isDropped = ({fate}) => fate !== '' && fate !== 'arrived';
-/**
- * Whether a user's node resent it in less than a round trip.
- * @type {(message: Message) => boolean}
- */
-const isPremature = ({original, sent}) =>
-  !isHubcast && original !== undefined && sent - original.sent < 2 * run.latency;
 
 /** @type {(list: Sentence[]) => unknown} */
 const sortByTime = list => list.sort((a, b) => a.at - b.at);
@@ -174,6 +168,37 @@ const findOriginal = message => {
 };
 
 /**
+ * How long the receiver of a star's delta held its ack back; 0 if the messages do not show that.
+ * @type {(delta: Message) => number}
+ */
+const findAckDelay = delta => {
+  if (!isStarDelta(delta.body) || delta.fate !== 'arrived') return 0;
+
+  const ack = run.messages
+    .filter(({from, to, sent}) => from === delta.to && to === delta.from && sent >= delta.end)
+    .find(({body}) => isStarDelta(body) && body.ack >= streamEndOf(delta));
+  return ack ? ack.sent - delta.end : 0;
+};
+
+/** The latency of a network that has not been slowed down. */
+const USUAL_LATENCY = 100;
+
+/**
+ * Whether a user's node retransmitted it before a reply could cross a slowed network.
+ * @type {(message: Message) => boolean}
+ */
+const isPremature = ({original, sent}) => {
+  if (isHubcast || !original || run.latency <= USUAL_LATENCY) return false;
+
+  const timeout = sent - original.sent;
+  if (timeout < 2 * run.latency) return true;
+
+  // The network is not to blame for an ack that would be late at the usual latency too.
+  const timeForHops = timeout - findAckDelay(original);
+  return 2 * USUAL_LATENCY < timeForHops && timeForHops <= 2 * run.latency;
+};
+
+/**
  * Whether a message is a reply, or an ack that names what it acknowledges. Such an ack is not a
  * retransmission even if it repeats an earlier one, because each duplicate gets its own.
  * @type {(message: Message) => boolean}
@@ -203,10 +228,8 @@ const addMessage = (at, id, from, to, body) => {
     end: Infinity,
     fate: '',
   };
-  if (payload.length && Math.max(from, to) < SERVICE && !isAnswer(message)) {
+  if (payload.length && Math.max(from, to) < SERVICE && !isAnswer(message))
     message.original = findOriginal(message);
-    if (isPremature(message)) run.premature ??= message;
-  }
   run.messages.push(message);
   run.byId.set(id, message);
   const link = linkId(from, to);
@@ -376,7 +399,10 @@ const addLines = lines => {
     }
     run.end = Math.max(run.end, at);
   }
-  if (lines.length) run.streams = deriveStreams(run.lines);
+  if (!lines.length) return;
+
+  run.streams = deriveStreams(run.lines);
+  run.premature ??= run.messages.find(isPremature);
 };
 
 /** @type {(hasTranscript?: boolean) => void} Starts an empty run of the current story. */
