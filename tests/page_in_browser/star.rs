@@ -218,6 +218,8 @@ fn the_playground_knows_the_star() {
         "the legend is the star's",
         "/delta.*ack.*retransmission.*numbered by offset/s.test($('legend').innerText) || $('legend').innerText",
     );
+    check_note_on_slow_network(page);
+    check_table_follows_newest_value(page);
     close_session(page, session);
 
     let port = quote(root().join("src/star.py"));
@@ -252,4 +254,45 @@ fn the_playground_knows_the_star() {
          types.join() === 'values' || types",
     );
     page.finish();
+}
+
+fn check_note_on_slow_network(page: &mut Page) {
+    for (latency, fault, has_note) in [
+        (400, "", true),
+        (600, "", true),
+        (100, "0 lose n0 n1", false),
+        (150, "0 lose n0 n1", false),
+        (150, "0 delay n1 n0 by 500", false),
+        (400, "0 cut n1", false),
+        (400, "0 kill n0", false),
+    ] {
+        let story = format!("nodes 2\nlatency {latency}\n{fault}\n0 broadcast n1 11\n");
+        page.check(
+            &format!("the network is blamed only for retransmissions that it causes: {story:?}"),
+            &format!(
+                "submit({story:?}).then(() => goTo(run.end)).then(drawn)
+                   .then(() => run.messages.some(each => each.original) && $('slow').checkVisibility() === {has_note})"
+            ),
+        );
+    }
+}
+
+fn check_table_follows_newest_value(page: &mut Page) {
+    let story = String::from_iter((11..30).map(|it| format!("{it} broadcast n1 {it}\n")));
+    page.resize([1280, 720]);
+    page.eval(&format!("submit({story:?}).then(drawn)"));
+
+    for (scroll, newest, is_shown) in [(0, 20, true), (-999, 21, false), (999, 22, true)] {
+        page.check(
+            &format!("the table follows the newest value unless it is scrolled back: {scroll}"),
+            &format!(
+                "$('values').scrollBy(0, {scroll}); goTo({newest}); drawAll();
+                 const shown = all('#values th').filter(each => {{
+                   const {{x, y, width, height}} = each.getBoundingClientRect();
+                   return document.elementFromPoint(x + width / 2, y + height / 2) === each;
+                 }}).map(each => each.textContent);
+                 shown.includes('n0') && shown.includes('{newest}') === {is_shown} || shown"
+            ),
+        );
+    }
 }

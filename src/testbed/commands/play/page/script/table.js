@@ -101,9 +101,8 @@ const valueRows = given =>
 const drawTable = () => {
   const given = pastRequests();
   const rows = isTxn() ? txnRows(given).slice(-8) : isCounter() ? sumRow(given) : valueRows(given);
-  const head = isTxn()
-    ? []
-    : [html('tr', {}, cell(''), ...allNodes().map(node => html('th', {}, `n${node}`)), cell(''))];
+  const names = allNodes().map(node => html('th', {}, `n${node}`));
+  const head = isTxn() ? [] : [html('tr', {class: 'names'}, cell(''), ...names, cell(''))];
   const table = given.length
     ? html('table', {}, ...head, ...rows)
     : html('span', {class: 'soft small'}, 'Nothing yet.');
