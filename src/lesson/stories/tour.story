@@ -18,7 +18,7 @@ expect all
 450 say Why 190? The goal is to reach every node within 400 ms. With this second hop, 10 will have taken 100 + 190 + 100 = 390 ms.
 600 say Every node has 10, but the senders cannot know that yet: the hub and n2 each owe an ack.
 800 say An ack waits up to 1000 ms, because it costs no message if it can ride on a delta going back.
-1250 say The hub has no values for n1, so its ack goes alone. "ack 1" is a count: "I have 1 value of your stream."
+1250 say The hub has nothing for n1, so its ack goes alone, as a delta without values. "ack 1" is a count: "I have 1 value of your stream."
 1700 say Both acks have arrived, so no timer is running. Without a deadline, each node sleeps until input arrives.
 
 2100 broadcast n0 11
@@ -31,12 +31,12 @@ expect all
 4100 broadcast n1 13
 4130 say A dropped delta: 13 will not reach the hub. Nobody tells n1, which only notices that no ack comes.
 4800 say n1 waits 1400 ms in all. Even without a fault, an ack can take 1200 ms: the hub may hold it for 1000, and each hop takes 100.
-5550 say Its ring has run out, so n1 retransmits: it sends its unacked values again, at the same offset, and restarts the timer.
+5550 say Time is up: n1 retransmits 13 at the same offset, and restarts the timer. Whichever timer expires, the delta has all unacked values.
 
 7600 lose n0 n2
 7600 broadcast n2 14
 8730 say A dropped ack: n2's delta with 14 has reached the hub, but the network drops the hub's ack.
-9050 say To n2, a dropped ack looks just like a dropped delta. So it retransmits 14, which the hub already has.
+9091 say To n2, a dropped ack looks just like a dropped delta. So it retransmits 14, which the hub already has.
 10150 say The hub acks a retransmission too, although it brought nothing new. Otherwise n2 would never stop.
 
 10600 duplicate n1 n0 after 600
