@@ -21,6 +21,9 @@ const FLAWS: &str = r"nonEmpty(run.sentences).flatMap(({message, words}, step) =
   const caption = story.captions[run.sentences.slice(0, step + 1).filter(isSay).length - 1][1];
   if (step + 1 < run.sentences.length && !document.body.innerText.includes(caption)) flaws.push('no caption');
 
+  const sizeOf = each => parseFloat(getComputedStyle(each).fontSize) * (each.getScreenCTM?.().a ?? 1);
+  if (run.nodes <= 3 && all('.message text').some(each => sizeOf(each) < sizeOf($('rows')))) flaws.push('small text');
+
   if (message) {
     const pill = $('message-' + message.id);
     const [[x1, y1], [x2, y2], {e: x, f: y}] = [place(message.from), place(message.to), pill.transform.baseVal[0].matrix];
@@ -58,9 +61,21 @@ fn every_step_of_the_tour_fits_a_projector() {
         "const rows = [each => each.payload.includes(15), each => each.isCopy].map(isIt => {
            showEvent(run.sentences.findIndex(each => each.key === eventKey('recv', run.messages.find(isIt).id)));
            drawAll();
-           return all('.stream.changed').map(each => each.id);
+           return all('.stream.shaded').map(each => each.id);
          });
          rows.join(';') === 'stream-1-0,stream-0-2;' || rows",
+    );
+    page.check_none(
+        "a caption shades what is in flight, even if it is dropped, or else what is unacked",
+        "const subjects = {5: '1-0', 13: '1-0,0-2', 15: '1-0', 18: '0-1,0-2', 23: '2-0', 24: '2-0', 27: '1-0', 31: '2-0'};
+         nonEmpty(run.sentences.filter(isSay)).flatMap((caption, index) => {
+           showEvent(run.sentences.indexOf(caption));
+           drawAll();
+           const [number, rows] = [index + 1, all('.stream.shaded').map(each => each.id.slice(-3))];
+           const counts = [1, 2, 3, 4, 16, 36].includes(number) ? [0] : [1, 2];
+           const isRight = number in subjects ? rows.join() === subjects[number] : counts.includes(rows.length);
+           return isRight ? [] : [`${number}: ${rows}`];
+         })",
     );
     page.check(
         "a value waits at the step of its request, and is sent at the next one",

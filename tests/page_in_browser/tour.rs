@@ -13,7 +13,12 @@ fn tour_args() -> String {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn playback_holds_at_every_caption() {
     let page = &mut Page::start();
+    page.resize([1280, 720]);
     let session = open_session(page, &tour_args());
+    page.check(
+        "the legend leaves room for all the streams",
+        "$('streams').scrollHeight <= $('streams').clientHeight",
+    );
     page.check(
         "the tour opens paused",
         "!isPlaying && $('say').textContent === story.captions[0][1]",

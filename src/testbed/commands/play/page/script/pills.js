@@ -12,7 +12,24 @@
  * @type {Map<string, SVGElement>}
  */
 const pills = new Map();
-const pillScale = () => Math.max(0.6, nodeScale());
+/** @type {(message: Message) => boolean} A dropped message has one until it has faded. */
+const hasPill = ({id}) => pills.has(String(id));
+
+const isSmallStar = () => isStar() && run.nodes <= MAX_NODES_WITH_ALL_STREAMS;
+
+let pillScale = 1;
+/** The graph shrinks to fit the window, but a small star's pills stay as legible as its streams. */
+const findPillScale = () => {
+  if (!isSmallStar()) return Math.max(0.6, nodeScale());
+
+  const graph = /** @type {SVGSVGElement} */ (document.querySelector('#svg'));
+  const zoom = graph.getScreenCTM()?.a || 1;
+  const [wanted, own] = ['streams', 'messages'].map(id =>
+    parseFloat(getComputedStyle($(id)).fontSize),
+  );
+  return Math.max(1, Math.ceil(wanted / zoom) / own);
+};
+
 const ARROW_WIDTH = 14;
 /** @type {(text: string, heading?: number) => number} */
 const pillWidth = (text, heading) =>
@@ -24,8 +41,8 @@ const NOTE_HEIGHT = 18;
  * @type {(label: PillLabel) => {halfWidth: number, halfHeight: number}}
  */
 const measurePill = ({text, note, heading}) => ({
-  halfWidth: (pillScale() * (4 + Math.max(pillWidth(text, heading), 7 * note.length))) / 2,
-  halfHeight: (pillScale() * (26 + (note ? NOTE_HEIGHT : 0))) / 2,
+  halfWidth: (pillScale * (4 + Math.max(pillWidth(text, heading), 7 * note.length))) / 2,
+  halfHeight: (pillScale * (26 + (note ? NOTE_HEIGHT : 0))) / 2,
 });
 
 /** @type {(pill: Pill) => void} */
@@ -57,7 +74,7 @@ const drawPill = ({key, kind, text, note, heading, x, y, opacity, message}) => {
   }
   pill.setAttribute(
     'transform',
-    `translate(${x} ${y}) scale(${pillScale()}) translate(0 ${note ? -NOTE_HEIGHT / 2 : 0})`,
+    `translate(${x} ${y}) scale(${pillScale}) translate(0 ${note ? -NOTE_HEIGHT / 2 : 0})`,
   );
   pill.setAttribute('opacity', String(opacity));
 };
@@ -100,7 +117,10 @@ const isInPicture = ({x, y, halfWidth}) =>
 /** The places along a link that a pill tries, from 0 to 1. */
 const SHARES = Array.from({length: 51}, (_, step) => step / 50);
 /** The distances from its link that it tries, to the right and to the left. */
-const ASIDES = [6, ...[30, 54, 80, 110, 140, 170].flatMap(aside => [aside, -aside])];
+const ASIDES = Array.from({length: 17}, (_, step) => 6 + 12 * step).flatMap(aside => [
+  aside,
+  -aside,
+]);
 
 /**
  * Where a message is after this much of its way, from 0 to 1. It makes room for the `others` by
@@ -121,8 +141,9 @@ const findRoom = ({from, to, lateBy}, label, progress, others) => {
       y: along(y1, bendY, y2) + (aside * (x2 - x1)) / length,
     };
   };
+  const obstacles = isSmallStar() ? allNodes() : [from, to];
   /** @type {(box: Box) => boolean} */
-  const isBetweenNodes = box => !coversNode(box, from) && !coversNode(box, to);
+  const isBetweenNodes = box => !obstacles.some(node => coversNode(box, node));
 
   const way = SHARES.filter(share => isBetweenNodes(boxAt(share)));
   const [first, last] = [way[0] ?? 0.5, way.at(-1) ?? 0.5];
@@ -228,20 +249,35 @@ const placeRequest = ({id, t: at, node, value}) => {
       ...size,
       key: `client-${id}`,
       kind: 'client',
-      x: x + (x < -1 ? -1 : 1) * 76 * nodeScale(),
+      x: x + (x < -1 ? -1 : 1) * 82 * nodeScale(),
       y,
       opacity: 1 - age * 0.5,
     },
   ];
 };
 
-const drawMessages = () => {
+/** @type {(scale: number) => Pill[]} */
+const placePills = scale => {
+  pillScale = scale;
   const shown = pastRequests().flatMap(placeRequest);
   // Late messages are placed last, so that they make way for those that overtake them.
   for (const message of [...run.messages].sort((a, b) => (a.lateBy ?? 0) - (b.lateBy ?? 0))) {
     const pill = placeMessage(message, shown);
     if (pill) shown.push(pill);
   }
+  return shown;
+};
+
+/** @type {(shown: Pill[]) => boolean} Fading pills do not count. */
+const hasOverlap = shown =>
+  shown
+    .filter(({message, opacity}) => message && opacity === 1)
+    .some((pill, index, all) => all.slice(0, index).some(other => overlaps(pill, other)));
+
+const drawMessages = () => {
+  let shown = placePills(findPillScale());
+  // A small pill is better than a covered one, which can be neither read nor clicked.
+  if (pillScale > 1 && hasOverlap(shown)) shown = placePills(1);
   shown.forEach(drawPill);
 
   const keys = new Set(shown.map(each => each.key));

@@ -65,18 +65,20 @@ const drawAll = () => {
     stderrToggle.checked,
     linkMenu.selectedIndex,
     $('lanes').clientWidth,
+    $('svg').clientHeight,
   ];
   if (state.every((each, index) => each === drawnState[index])) return;
   drawnState = state;
   layOut();
-  drawMessages();
   drawLinks();
   drawNodes();
-  drawStreams();
   drawTable();
   drawEvents();
   drawTimeline();
   drawHeadline();
+  // The pills depend on the room that is left for the graph, and the streams' shading on the pills.
+  drawMessages();
+  drawStreams();
   drawNotes();
   drawDiscard();
   disableIdleControls();

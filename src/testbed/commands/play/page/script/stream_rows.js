@@ -72,6 +72,27 @@ const hasChanged = (from, to) => {
   return before !== after;
 };
 
+/**
+ * Whether a message in flight carries a row's values, or is a lone ack of them. If none is in
+ * flight, whether the row has unacked values.
+ * @type {(from: number, to: number) => boolean}
+ */
+const isActive = (from, to) => {
+  const inFlight = run.messages.filter(hasPill);
+  const {acked, length} = findLink(from, to);
+  if (!inFlight.length) return acked < length;
+
+  return inFlight.some(each =>
+    each.body.values?.length
+      ? each.from === from && each.to === to
+      : each.from === to && each.to === from,
+  );
+};
+
+/** @type {(from: number, to: number) => boolean} */
+const isShaded = (from, to) =>
+  isSay(run.sentences[currentEvent()]) ? isActive(from, to) : hasChanged(from, to);
+
 /** @type {(from: number, to: number) => HTMLElement} */
 const drawStream = (from, to) => {
   const [sender, receiver] = [findLink(from, to), findLink(to, from)];
@@ -90,7 +111,7 @@ const drawStream = (from, to) => {
     ),
     drawEnd(to, `received ${receiver.received}`, {'ack owed': receiver.owedSince}),
   );
-  const state = hasChanged(from, to) ? ' changed' : edges.length === 1 ? ' empty' : '';
+  const state = isShaded(from, to) ? ' shaded' : edges.length === 1 ? ' empty' : '';
   return html(
     'div',
     {class: `stream${state}`, id: `stream-${from}-${to}`},
