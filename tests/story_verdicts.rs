@@ -118,6 +118,17 @@ fn a_node_that_rejects_everything_fails() {
 }
 
 #[test]
+fn a_log_gets_its_final_read_even_if_nothing_was_acknowledged() {
+    let cases = [
+        r#"*'"poll"'*) body='"type":"poll_ok","msgs":{}' ;;"#,
+        REJECTS,
+    ]
+    .concat();
+    let traced = trace("empty-log", "nodes 1\n0 send n0 11\n100 end", Some(&cases));
+    assert_eq!(traced.requests("n0"), ["send", "poll"]);
+}
+
+#[test]
 fn an_earlier_read_does_not_stand_in_for_the_final_one() {
     let story = "nodes 2\nexpect all\n0 broadcast n0 11\n0 read n1\n500 end";
     let once = r#"*) body='"type":"read_ok","messages":[11]'

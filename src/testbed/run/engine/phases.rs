@@ -181,10 +181,21 @@ impl Engine<'_> {
             for client in 0..self.options.clients() {
                 // A story reads each running node once. A second read could refresh a stale view.
                 let is_running = client < self.options.nodes.count && !self.faults.is_down(client);
-                if !self.is_story() || is_running {
+                if !self.is_story() {
                     self.begin_final_request(client)?;
+                } else if is_running {
+                    self.begin_final_read(client)?;
                 }
             }
+        }
+        Ok(())
+    }
+
+    /// Begins a story's final read, even of a log that the workload would skip as empty.
+    fn begin_final_read(&mut self, client: usize) -> Result<(), Failure> {
+        self.begin_final_request(client)?;
+        if self.clients[client].final_requests == 0 {
+            self.send_step(client, &Action::Read(self.clients.node_of(client)))?;
         }
         Ok(())
     }
