@@ -166,8 +166,7 @@ class Streams {
     if (body.type !== 'broadcast' || !reply || !this.nodes[node]) return;
 
     const {phase} = this.nodes[node];
-    const isPrompt =
-      phase === 'starting' || (phase === 'up' && timeOf(reply) - cause.at <= this.readTime);
+    const isPrompt = phase === 'up' && timeOf(reply) - cause.at <= this.readTime;
     if (isPrompt) this.addValue(cause, node, body.message);
     else this.unread.add({id, node, value: body.message, at: cause.at, reply});
   }
