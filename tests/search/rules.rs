@@ -139,12 +139,12 @@ fn check_verdict(story: &Story, run: &Recording) -> Checked {
         return require(!run.has_passed(), "a failed or incomplete final read fails");
     }
 
-    // The checkers also require what a read has returned, and a log that was forgotten may give an
-    // offset to a second message.
+    // The checkers also require what a read has returned. And a node that forgets may reuse an
+    // offset, or return a smaller sum than before.
     let reads = run.operations(&READS).into_iter().filter_map(|it| it.ok);
     let returned = reads.fold(0, |all, read| all | find_returned(read));
     let may_fail_checker =
-        !is_everywhere(returned) || story.write == "send" && may_forget(story, run);
+        !is_everywhere(returned) || story.write != "broadcast" && may_forget(story, run);
     require(
         run.has_passed() || has_hang(run) || may_fail_checker,
         "a story that meets every condition passes",

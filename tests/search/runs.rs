@@ -25,6 +25,7 @@ const EXCEPTIONS: &[(&[&str], &str)] = &[
         "no message was both acknowledged and polled",
     ),
     (&["--nemesis"], "no transaction depends on another"),
+    (&["--nemesis"], "no transaction read a written value"),
     // A short run can end before the nemesis gets to a kill, which a strict run requires.
     (&["kill", "--strict"], "no node was killed"),
 ];
