@@ -22,7 +22,7 @@ pub enum Node {
     Full,
     Star,
     Flood,
-    /// A star that ignores the story's second write. The others time out only after a fault, so
+    /// A star that ignores the story's first write. The others time out only after a fault, so
     /// they cannot show that the testbed excuses too much.
     DeafStar,
 }
@@ -45,7 +45,7 @@ pub fn write_deaf_star(dir: &Path) {
     run_command(0, copy.current_dir(root()));
 
     let arm = r#""broadcast" => {"#;
-    let deaf = r#""broadcast" if message::list([&body.value("message")?]) == "[2]" => {}"#;
+    let deaf = r#""broadcast" if message::list([&body.value("message")?]) == "[1]" => {}"#;
     star_edit::replace(dir, arm, &[deaf, arm].concat());
 }
 
