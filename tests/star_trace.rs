@@ -149,6 +149,14 @@ fn later_steps_overtake_a_request_that_waits_for_a_restart() {
 }
 
 #[test]
+fn a_queued_request_comes_before_one_that_waited_for_the_restart() {
+    let story = "nodes 3\n0 kill n1\n0 broadcast n1 11\n1000 start n1\n1000 broadcast n1 12\n";
+    let text = narrate(0, "queued-first", story);
+    let (_, after) = text.split_once("the queued value 11").unwrap();
+    after.assert_contains_all(&["sends n1 the value 12", "n1 sends n0 [11 12]"]);
+}
+
+#[test]
 fn simultaneous_events_follow_the_order_in_which_a_node_acted() {
     let text = narrate(0, "timer", "nodes 3\nlatency 200\n0 broadcast n0 11\n");
     assert_eq!(text.matches("acknowledges 11").count(), 2);

@@ -184,7 +184,8 @@ impl<'a> Exchange<'a> {
 }
 
 /// When `node` got a request that was `sent` while it was down, and that it answered in `reply`.
-/// That is before it sent anything, and before it got the deltas that were queued later.
+/// That is before it sent anything, and before it got later requests, or deltas that were queued
+/// later.
 fn find_receipt(story: &Story, run: &Recorded<'_>, node: usize, sent: Mark, reply: Mark) -> Mark {
     let later_event = |message: &Message<'_>| match message.link()? {
         (src, _) if src == node => Some(message.sent),
@@ -199,9 +200,11 @@ fn find_receipt(story: &Story, run: &Recorded<'_>, node: usize, sent: Mark, repl
         }
         _ => None,
     };
+    let requests = run.operations.iter().filter(|it| it.node == Some(node));
     run.messages
         .iter()
         .filter_map(later_event)
+        .chain(requests.map(|it| it.begun))
         .filter(|at| *at > sent && !run.is_down_at(node, *at))
         .fold(reply, Mark::min)
 }

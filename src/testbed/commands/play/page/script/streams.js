@@ -167,8 +167,13 @@ class Streams {
 
     const {phase} = this.nodes[node];
     const isPrompt = phase === 'up' && timeOf(reply) - cause.at <= this.readTime;
-    if (isPrompt) this.addValue(cause, node, body.message);
-    else this.unread.add({id, node, value: body.message, at: cause.at, reply});
+    if (isPrompt) {
+      // A node that has just restarted reads its queued requests first.
+      this.readRequests(cause, request => request.node === node && request.reply.id < reply.id);
+      this.addValue(cause, node, body.message);
+    } else {
+      this.unread.add({id, node, value: body.message, at: cause.at, reply});
+    }
   }
 
   /** @param {Cause} cause @param {number} node @param {any} reply */
