@@ -19,6 +19,7 @@ const EXCEPTIONS: &[(&[&str], &str)] = &[
     (&["-w lin-kv"], "no cas succeeded"),
     // A fault can last for the whole load. The run then proves too little, and must not pass.
     (&["--nemesis"], "succeeded, of"),
+    (&["--nemesis"], "was sent, so nothing was checked"),
     (&["--nemesis"], "no value became stable"),
     (
         &["--nemesis"],
