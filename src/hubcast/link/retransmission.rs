@@ -54,6 +54,10 @@ impl fmt::Display for ResendCause {
 /// The timeout doubles at most this many times, so that the factor cannot overflow.
 const MAX_DOUBLINGS: u32 = 20;
 
+/// A longer first trip needs confirming even if no timer expired. This is a client's timeout. With
+/// a lower limit, nodes on a slow network would retransmit for longer before they trust a sample.
+const MAX_UNTIMED_TRIP: Duration = Duration::from_secs(5);
+
 impl<I: Item> Link<I> {
     /// Marks the link as healthy, and restarts the retransmission timer if more replies are
     /// outstanding (RFC 6298, 5.2 and 5.3). Returns whether the link was suspect.
@@ -198,11 +202,12 @@ impl<I: Item> Link<I> {
         }
         self.measured_at = Some(now);
 
-        // A trip that began before the last timeout may include the outage. So may one that would
-        // have timed out, but had no timer, as after `request_echo`.
+        // A trip that began before the last timeout may include the outage. So may a very long
+        // one that had no timer, as after `request_echo`.
         let was_measured = self.round_trip.is_measured();
         let was_suspect = self.is_suspect() || Some(start) <= self.timed_out_at;
-        let is_overdue = now - start > self.timeout() && self.grace_until.is_none();
+        let limit = self.timeout().max(MAX_UNTIMED_TRIP);
+        let is_overdue = now - start > limit && self.grace_until.is_none();
         self.round_trip
             .sample(now - start, was_suspect || is_overdue);
 

@@ -50,6 +50,11 @@ scripts! {
         18000  < ack 0 echo 9000                 = trip 9000; round trip 9000
     "
 
+    fn slow_echo_without_a_timer_counts_at_once(new_link) "
+        0      request echo                      > ack 0 probe
+        4000   < ack 0 echo 0                    = trip 4000; round trip 4000
+    "
+
     fn second_crash_does_not_confirm_the_first(new_link) "
         0      request echo                      > ack 0 probe
         9000   < ack 0 echo 0                    > ack 0 probe = trip 9000; not measured
@@ -61,7 +66,7 @@ scripts! {
         0      send 0                            > delta 0
         2250                                     > delta 0 probe
         2300   < ack 1                           = healthy
-        2301   < ack 1 echo 0 held 300           > ack 0 probe = trip 2001; not measured
+        2301   < ack 1 echo 0                    > ack 0 probe = trip 2301; not measured
     "
 
     fn hold_time_is_subtracted_from_the_sample(new_link) "
