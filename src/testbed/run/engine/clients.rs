@@ -63,6 +63,8 @@ pub struct Client {
     pub unmatched: Option<String>,
     /// Its last request, if it has been replaced since and has not begun another operation.
     pub last_before_closing: Option<RequestId>,
+    /// Whether it has a [held](Clients::hold) request.
+    is_held: bool,
 }
 
 /// A request that has neither completed nor timed out.
@@ -142,6 +144,7 @@ impl Clients {
                 final_requests: 0,
                 unmatched: None,
                 last_before_closing: None,
+                is_held: false,
             });
         }
 
@@ -247,13 +250,18 @@ impl Clients {
 
     /// Keeps a request that the client cannot send yet. The client is busy meanwhile.
     pub fn hold(&mut self, client: usize, request: Request) {
+        self[client].is_held = true;
         self.held.push((client, request));
     }
 
     /// Takes the requests that are [held](Self::hold) for this node, each with its client.
     pub fn take_held(&mut self, node: usize) -> Vec<(usize, Request)> {
         let is_own = |(client, _): &mut (usize, Request)| *client % self.nodes == node;
-        self.held.extract_if(.., is_own).collect()
+        let taken: Vec<_> = self.held.extract_if(.., is_own).collect();
+        for &(client, _) in &taken {
+            self[client].is_held = false;
+        }
+        taken
     }
 
     /// Takes the client's pending request, if it has this `id`.
@@ -288,7 +296,7 @@ impl Clients {
     }
 
     fn is_free(&self, client: usize) -> bool {
-        !self.pending.contains_key(&client) && self.held.iter().all(|(it, _)| *it != client)
+        !self.pending.contains_key(&client) && !self[client].is_held
     }
 
     /// Whether all clients are idle: none awaits a reply, a restart or a retry of its final request.
