@@ -216,6 +216,18 @@ fn a_request_that_hangs_without_a_fault_fails_a_story() {
     trace("hangs", story, Some(&cases)).assert(1, words);
 }
 
+#[test]
+fn the_verdict_and_its_evidence_put_a_hung_write_before_a_read() {
+    let story = "nodes 1\nexpect all\n0 broadcast n0 11\n0 read n0\n100 broadcast n0 12\n5500 end";
+    let hangs = r#"*'"message":12'*) continue ;;
+        *'"read"'*) [ "$was_read" ] || { was_read=1; continue; }
+            body='"type":"read_ok","messages":[11]' ;;"#;
+
+    let traced = trace("two-hangs", story, Some(&[hangs, ACCEPTS].concat()));
+    traced.assert(1, "FAIL: n0 did not reply within 5 s to the broadcast");
+    traced.assert(1, "message=12 (no reply)");
+}
+
 /// Sends n1 a message for each write, to which n1 replies.
 const GREETS: &str = r#"*'"hello_ok"'*) continue ;;
     *'"hello"'*) echo '{"src":"n1","dest":"n0","body":{"type":"hello_ok"}}'; continue ;;

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hubcast::json::Json;
 
 use super::Explanation;
-use super::ending::list_hangs;
+use super::ending::find_hang;
 use super::timeline::{Exchanges, Focus};
 use super::unanswered::{Reason, find_mismatched_operations};
 use crate::recording::reader::{Completion, Operation, Recorded};
@@ -97,7 +97,7 @@ fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<
     }
 
     // A timeout before a story's first fault fails it, so that one outranks those that follow.
-    let hang = run.is_story.then(|| list_hangs(run).next()).flatten();
+    let hang = run.is_story.then(|| find_hang(run)).flatten();
 
     // `finding_kind` sorts unusable replies first, and is the same for all other reasons.
     let mut groups: Vec<_> = groups.into_iter().collect();

@@ -190,22 +190,24 @@ fn find_first_excuse(run: &Recorded<'_>) -> Option<Instant> {
     withheld.chain(kills).map(|at| at.time).min()
 }
 
-/// A story's requests that timed out before any fault could excuse that.
-pub(super) fn list_hangs<'a>(run: &'a Recorded<'a>) -> impl Iterator<Item = &'a Operation<'a>> {
+/// A story's first request that timed out before any fault could excuse that. Reads come last,
+/// because `torture` allows them to time out.
+pub(super) fn find_hang<'a>(run: &'a Recorded<'a>) -> Option<&'a Operation<'a>> {
     // Compare times, because a timeout's mark orders it only among the messages.
     let excuse = find_first_excuse(run);
-    let is_excused = move |expiry: Instant| excuse.is_some_and(|at| at < expiry);
+    let is_excused = |expiry: Instant| excuse.is_some_and(|at| at < expiry);
 
     run.operations
         .iter()
         .filter(|it| it.outcome != Completion::Ok)
-        .filter(move |it| it.ended.is_some_and(|end| !is_excused(end.time)))
+        .filter(|it| it.ended.is_some_and(|end| !is_excused(end.time)))
         .filter(|it| matches!(run.find_exchange(it), Some((_, None))))
+        .min_by_key(|it| it.kind == "read")
 }
 
-/// Describes the first [hang](list_hangs) that fails the story.
+/// Describes the [hang](find_hang), if it fails the story.
 fn describe_hang(story: &Story, run: &Recorded<'_>) -> Option<String> {
-    let hung = list_hangs(run).find(|it| !(story.may_reads_fail && it.kind == "read"))?;
+    let hung = find_hang(run).filter(|it| !(story.may_reads_fail && it.kind == "read"))?;
 
     let (node, at) = (&run.nodes[hung.node?], seconds(hung.begun.time));
     let timeout = hung.duration()?.as_secs_f64();
