@@ -15,20 +15,18 @@ const EXCEPTIONS: &[(&[&str], &str)] = &[
     (&["-w echo", "kill"], "error 11"),
     // Loss goes on during the final reads, and the node gives up on a request after a second.
     (&["-w lin-kv", "--loss"], "its final read"),
-    // Maelstrom wants one success of each kind, and in a short run no `cas` may happen to match.
-    (&["-w lin-kv"], "no cas succeeded"),
-    // A fault can last for the whole load. The run then proves too little, and must not pass.
-    (&["--nemesis"], "succeeded, of"),
-    (&["--nemesis"], "was sent, so nothing was checked"),
-    (&["--nemesis"], "no value became stable"),
-    (
-        &["--nemesis"],
-        "no message was both acknowledged and polled",
-    ),
-    (&["--nemesis"], "no transaction depends on another"),
-    (&["--nemesis"], "no transaction read a written value"),
-    // A short run can end before the nemesis gets to a kill, which a strict run requires.
-    (&["kill", "--strict"], "no node was killed"),
+];
+
+/// The problems of a run that proves too little. A fault can last for a whole short run, or the run
+/// can end before its first kill or matching `cas`. A longer run must not have them.
+const TOO_LITTLE: &[&str] = &[
+    "succeeded, of",
+    "was sent, so nothing was checked",
+    "no value became stable",
+    "no message was both acknowledged and polled",
+    "no transaction depends on another",
+    "no transaction read a written value",
+    "no node was killed",
 ];
 
 /// Draws the arguments of a run.
@@ -86,6 +84,25 @@ pub fn draw(seed: u64) -> String {
 
 /// Runs the testbed in `dir` with the arguments from [`draw`]. The error says what is wrong.
 pub fn check(dir: &Path, args: &str) -> Result<(), String> {
+    let problems = find_problems(dir, args)?;
+    let is_too_little = |problem: &str| TOO_LITTLE.iter().any(|part| problem.contains(part));
+    if let Some(problem) = problems.iter().find(|it| !is_too_little(it)) {
+        return Err(format!("a correct node fails: {problem}"));
+    }
+    if problems.is_empty() {
+        return Ok(());
+    }
+
+    // A node that has stopped replying also proves too little, but more time does not help it.
+    let longer = "--time-limit 300";
+    match find_problems(dir, &format!("{args} {longer}"))?.first() {
+        Some(problem) => Err(format!("a correct node fails with {longer}: {problem}")),
+        None => Ok(()),
+    }
+}
+
+/// Runs the testbed, and returns its problems other than the [`EXCEPTIONS`].
+fn find_problems(dir: &Path, args: &str) -> Result<Vec<String>, String> {
     let workload = args.split(' ').nth(2).unwrap();
     let run = Recording::of(&mut testbed(dir, args), &format!("test-{workload}"))?;
     if !run.has_one_verdict() {
@@ -97,8 +114,6 @@ pub fn check(dir: &Path, args: &str) -> Result<(), String> {
             options.iter().all(|it| args.contains(it)) && problem.contains(part)
         })
     };
-    match run.problems().find(|problem| !is_excepted(problem)) {
-        Some(problem) => Err(format!("a correct node fails: {problem}")),
-        None => Ok(()),
-    }
+    let problems = run.problems().filter(|it| !is_excepted(it));
+    Ok(problems.map(String::from).collect())
 }
