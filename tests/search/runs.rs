@@ -8,25 +8,34 @@ use crate::processes::testbed;
 use crate::random::Random;
 use crate::recording::Recording;
 
-/// The only problems that a correct node may have: the parts that the command must contain, and a
-/// part of the problem. Do not add one to make a seed pass; find out whose bug it is.
-const EXCEPTIONS: &[(&[&str], &str)] = &[
+/// A problem that a correct node may have: the parts that the command must contain, and a part of
+/// the problem. Do not add one to make a seed pass; find out whose bug it is.
+type Exception = (&'static [&'static str], &'static str);
+
+/// Exceptions for a run of any length.
+const EXCEPTIONS: &[Exception] = &[
     // As in Maelstrom, an echo can reach a restarted node before `init`, and any error is wrong.
     (&["-w echo", "kill"], "error 11"),
     // Loss goes on during the final reads, and the node gives up on a request after a second.
     (&["-w lin-kv", "--loss"], "its final read"),
 ];
 
-/// The problems of a run that proves too little. A fault can last for a whole short run, or the run
-/// can end before its first kill or matching `cas`. A longer run must not have them.
-const TOO_LITTLE: &[&str] = &[
-    "succeeded, of",
-    "was sent, so nothing was checked",
-    "no value became stable",
-    "no message was both acknowledged and polled",
-    "no transaction depends on another",
-    "no transaction read a written value",
-    "no node was killed",
+/// Exceptions for a run that proves too little. A longer run must not need them.
+const TOO_LITTLE: &[Exception] = &[
+    // Maelstrom wants one success of each kind, and in a short run no `cas` may happen to match.
+    (&["-w lin-kv"], "no cas succeeded"),
+    // A fault can last for the whole load. The run then proves too little, and must not pass.
+    (&["--nemesis"], "succeeded, of"),
+    (&["--nemesis"], "was sent, so nothing was checked"),
+    (&["--nemesis"], "no value became stable"),
+    (
+        &["--nemesis"],
+        "no message was both acknowledged and polled",
+    ),
+    (&["--nemesis"], "no transaction depends on another"),
+    (&["--nemesis"], "no transaction read a written value"),
+    // A short run can end before the nemesis gets to a kill, which a strict run requires.
+    (&["kill", "--strict"], "no node was killed"),
 ];
 
 /// Draws the arguments of a run.
@@ -85,8 +94,7 @@ pub fn draw(seed: u64) -> String {
 /// Runs the testbed in `dir` with the arguments from [`draw`]. The error says what is wrong.
 pub fn check(dir: &Path, args: &str) -> Result<(), String> {
     let problems = find_problems(dir, args)?;
-    let is_too_little = |problem: &str| TOO_LITTLE.iter().any(|part| problem.contains(part));
-    if let Some(problem) = problems.iter().find(|it| !is_too_little(it)) {
+    if let Some(problem) = problems.iter().find(|it| !is_among(TOO_LITTLE, args, it)) {
         return Err(format!("a correct node fails: {problem}"));
     }
     if problems.is_empty() {
@@ -94,6 +102,7 @@ pub fn check(dir: &Path, args: &str) -> Result<(), String> {
     }
 
     // A node that has stopped replying also proves too little, but more time does not help it.
+    // This is 30 times the longest interval between faults.
     let longer = "--time-limit 300";
     match find_problems(dir, &format!("{args} {longer}"))?.first() {
         Some(problem) => Err(format!("a correct node fails with {longer}: {problem}")),
@@ -109,11 +118,12 @@ fn find_problems(dir: &Path, args: &str) -> Result<Vec<String>, String> {
         return Err("the screen, the exit code and results.json disagree".into());
     }
 
-    let is_excepted = |problem: &str| {
-        EXCEPTIONS.iter().any(|(options, part)| {
-            options.iter().all(|it| args.contains(it)) && problem.contains(part)
-        })
-    };
-    let problems = run.problems().filter(|it| !is_excepted(it));
+    let problems = run.problems().filter(|it| !is_among(EXCEPTIONS, args, it));
     Ok(problems.map(String::from).collect())
+}
+
+fn is_among(exceptions: &[Exception], args: &str, problem: &str) -> bool {
+    exceptions
+        .iter()
+        .any(|(options, part)| options.iter().all(|it| args.contains(it)) && problem.contains(part))
 }
