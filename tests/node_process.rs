@@ -369,7 +369,7 @@ fn pid_1_in_a_container_exits_on_a_signal() {
         return;
     }
     let unshare = |program: &str| {
-        let mut command = interruptible("unshare");
+        let mut command = clean_command("unshare");
         command.args(["--user", "--map-root-user", "--pid", "--fork", program]);
         command
     };

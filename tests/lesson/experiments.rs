@@ -12,7 +12,7 @@ use std::process::Command;
 
 use crate::outputs::capture;
 use crate::pages::{code_blocks, read, root};
-use crate::processes::empty_dir;
+use crate::processes::{clean_command, empty_dir};
 
 pub const PAGE: &str = "src/lesson/take-the-star-apart.md";
 
@@ -116,9 +116,9 @@ impl Project {
             fs::write(self.0.join(path), text).unwrap();
         }
 
-        let mut shell = Command::new("sh");
+        let mut shell = clean_command("sh");
         shell.args(["-c", command]).current_dir(&self.0);
-        capture(shell.env("COLUMNS", "80").env_remove("RUN_SH_PROFILE"))
+        capture(shell.env("COLUMNS", "80"))
     }
 }
 

@@ -69,7 +69,9 @@ pub fn capture(command: &mut Command) -> String {
 
 /// Runs a command line in the project root, and returns its output.
 pub fn run(command: &str) -> String {
-    capture(Command::new("sh").args(["-c", command]).current_dir(root()))
+    let mut shell = crate::processes::shell(command, "sh");
+    // `run.sh` may as well use the build of the long tests.
+    capture(shell.env("RUN_SH_PROFILE", "dev").current_dir(root()))
 }
 
 /// State and totals for checking all the pages.

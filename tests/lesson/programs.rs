@@ -26,7 +26,7 @@ use std::sync::{Mutex, OnceLock};
 use crate::compare::{Match, Tolerance, compare, correct, split};
 use crate::outputs::capture;
 use crate::pages::{chapters, code_blocks, find_files, may_refresh, read, reference, root, write};
-use crate::processes::require;
+use crate::processes::{clean_command, require};
 use crate::rust;
 
 const PROGRAMS: &str = "src/lesson/programs";
@@ -213,9 +213,9 @@ fn search_path() -> &'static OsStr {
 
 /// Runs a command in `dir` with `hubcast` on the `PATH`, and returns its output.
 fn execute(dir: &Path, command: &[String]) -> String {
-    let mut program = Command::new(&command[0]);
+    let mut program = clean_command(&command[0]);
     program.args(&command[1..]).current_dir(dir);
-    capture(program.env("PATH", search_path()).env_remove("RUN_SH"))
+    capture(program.env("PATH", search_path()))
 }
 
 /// The run that produces a block's output.

@@ -80,7 +80,7 @@ fn node_output_is_rendered_as_plain_text_everywhere() {
         let options = "--node-count 2 --time-limit 1 --rate 60 --quiet 0";
         let command = format!("test -w {workload} --bin {node} {options}");
         let mut command = installed(DIR.as_ref(), &command);
-        let output = command.env_remove("RUN_SH").output().unwrap();
+        let output = command.output().unwrap();
         let status = output.status.code();
         assert_eq!(status, Some(1), "the run should fail: {output:?}");
         open_file(page, &format!("store/{workload}/latest/report.html"));

@@ -71,9 +71,7 @@ fn directory() -> PathBuf {
 
 fn hubcast(args: &str) -> Command {
     fs::create_dir_all(directory()).unwrap();
-    let mut command = installed(&directory(), args);
-    command.env_remove("RUN_SH").env_remove("BROWSER");
-    command
+    installed(&directory(), args)
 }
 
 fn visit(page: &mut Page, url: &str) {

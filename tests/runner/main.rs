@@ -36,10 +36,6 @@ fn main() -> io::Result<ExitCode> {
 }
 
 fn run(run_sh: &str, request: Request) -> io::Result<ExitCode> {
-    // The lesson's tests call run.sh, which may as well use their build.
-    let mut lesson = ignored_tests("lesson");
-    lesson.env("RUN_SH_PROFILE", "dev");
-
     match request {
         Request::Suite(args) => suite::run(&args),
         Request::PlainSuite(args) => suite::run_plainly(&args),
@@ -49,8 +45,8 @@ fn run(run_sh: &str, request: Request) -> io::Result<ExitCode> {
         Request::Long { args, filters } => run_long(&args, &filters),
         Request::Mutants(filter) => exec(ignored_tests("mutants").env("MUTANT", filter)),
         Request::Ablation(filter) => exec(ignored_tests("ablation").env("MUTANT", filter)),
-        Request::Lesson => exec(lesson.args(["--skip", CHALLENGES])),
-        Request::LessonChallenges => exec(lesson.arg(CHALLENGES)),
+        Request::Lesson => exec(ignored_tests("lesson").args(["--skip", CHALLENGES])),
+        Request::LessonChallenges => exec(ignored_tests("lesson").arg(CHALLENGES)),
         Request::Pages => exec(&mut ignored_tests("page_in_browser")),
     }
 }
@@ -96,7 +92,6 @@ fn run_long(args: &[String], filters: &[String]) -> io::Result<ExitCode> {
     let cargo = || {
         let mut cargo = with_threads("cargo", 4);
         cargo.args("test --target-dir target --tests --no-fail-fast -- --ignored".split(' '));
-        cargo.env("RUN_SH_PROFILE", "dev");
         cargo
     };
 
@@ -128,21 +123,19 @@ fn ignored_tests(target: &str) -> Command {
     cargo
 }
 
-/// A command from its words. Tests start `play` and `serve`, which must not open a browser.
+/// A command from its words.
 fn command(line: &str) -> Command {
     let mut words = line.split(' ');
     let mut command = Command::new(words.next().unwrap_or_default());
-    command.args(words).env_remove("BROWSER");
+    command.args(words);
     command
 }
 
-/// Like [`command`], for a `program` that runs this many tests at once unless the user has chosen.
+/// A command for a `program` that runs this many tests at once unless the user has chosen.
 fn with_threads(program: &str, threads: usize) -> Command {
     let threads = env::var("RUST_TEST_THREADS").unwrap_or(threads.to_string());
     let mut command = Command::new(program);
-    command
-        .env("RUST_TEST_THREADS", threads)
-        .env_remove("BROWSER");
+    command.env("RUST_TEST_THREADS", threads);
     command
 }
 

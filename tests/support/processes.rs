@@ -3,7 +3,7 @@
 #![allow(dead_code)] // No test file needs all of them.
 
 use std::borrow::BorrowMut;
-use std::ffi::c_int;
+use std::ffi::{OsStr, c_int};
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::ops::{Deref, DerefMut};
 use std::os::unix::process::CommandExt;
@@ -19,6 +19,20 @@ pub mod screens;
 pub mod skip;
 use screens::Reader;
 use skip::skip;
+
+/// The variables that change what our programs do. A test that needs one sets it.
+const PRODUCT_VARIABLES: [&str; 10] = [
+    "BROWSER",
+    "HUBCAST_BUILDS",
+    "HUBCAST_CHILD_RUN",
+    "MAELSTROM",
+    "NO_COLOR",
+    "RUN_SH",
+    "RUN_SH_FROM",
+    "RUN_SH_PROFILE",
+    "RUST_BACKTRACE",
+    "TERM",
+];
 
 /// The root of the source tree.
 pub fn root() -> PathBuf {
@@ -79,9 +93,12 @@ fn split_words(line: &str) -> Vec<String> {
     words
 }
 
-/// Returns a command that SIGHUP, SIGINT and SIGQUIT can reach. If the tests run in the background
-/// or under `nohup`, they ignore these signals, and a program would inherit that.
-pub fn interruptible(program: &str) -> Command {
+/// Returns a command that does not depend on how the tests were started. Use it for our programs,
+/// and for whatever starts them.
+///
+/// It inherits none of the [`PRODUCT_VARIABLES`]. SIGHUP, SIGINT and SIGQUIT reach it even if the
+/// tests ignore them, as they do in the background or under `nohup`.
+pub fn clean_command(program: impl AsRef<OsStr>) -> Command {
     unsafe extern "C" {
         fn signal(number: c_int, handler: usize) -> usize;
     }
@@ -89,6 +106,10 @@ pub fn interruptible(program: &str) -> Command {
     const SIG_DFL: usize = 0;
 
     let mut command = Command::new(program);
+    for name in PRODUCT_VARIABLES {
+        command.env_remove(name);
+    }
+
     // SAFETY: `signal` may be called between fork and exec, and this installs no handler.
     unsafe {
         command.pre_exec(|| {
@@ -145,18 +166,17 @@ pub fn echo_node() -> String {
     )
 }
 
-/// Sets up a command as if a user had typed `NAME ARGS` in `dir`, with no stdin and `MAELSTROM`
-/// unset. An absolute path in `args` needs [`quote`].
+/// Sets up a command as if a user had typed `NAME ARGS` in `dir`, with no stdin. An absolute path
+/// in `args` needs [`quote`].
 pub fn as_typed(mut command: Command, name: &str, dir: &Path, args: &str) -> Command {
     command.arg0(name).args(split_words(args));
-    command.current_dir(dir).env_remove("MAELSTROM");
-    command.stdin(Stdio::null());
+    command.current_dir(dir).stdin(Stdio::null());
     command
 }
 
 /// Returns the command `testbed ARGS`.
 pub fn testbed(dir: &Path, args: &str) -> Command {
-    let command = interruptible(env!("CARGO_BIN_EXE_testbed"));
+    let command = clean_command(env!("CARGO_BIN_EXE_testbed"));
     as_typed(command, "testbed", dir, args)
 }
 
@@ -173,14 +193,14 @@ pub fn trace_story(dir: &Path, story: impl AsRef<[u8]>, args: &str) -> Command {
 
 /// Returns the command that starts a node.
 pub fn hubcast(args: &[&str]) -> Command {
-    let mut command = interruptible(env!("CARGO_BIN_EXE_hubcast"));
+    let mut command = clean_command(env!("CARGO_BIN_EXE_hubcast"));
     command.args(args);
     command
 }
 
 /// Returns a command that runs a shell script, with `program` as `$0` and no stdin.
 pub fn shell(script: &str, program: &str) -> Command {
-    let mut command = interruptible("sh");
+    let mut command = clean_command("sh");
     command.args(["-c", script, program]).stdin(Stdio::null());
     command
 }

@@ -62,7 +62,7 @@ fn the_latest_run_is_the_stars_if_only_the_star_fails() {
     write_script(&dir.join("star"), "exit 3");
     run_command(0, testbed_beside(&dir, "help"));
     let hubcast = |args| {
-        let program = interruptible(dir.join("hubcast").to_str().unwrap());
+        let program = clean_command(dir.join("hubcast"));
         as_typed(program, "hubcast", &dir, args)
     };
 

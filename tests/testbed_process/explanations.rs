@@ -105,8 +105,7 @@ fn backtraces_are_left_to_the_user() {
         &dir.join("my.sh"),
         "#!/bin/sh\necho \"[$RUST_BACKTRACE]\" >&2\n",
     );
-    let mut command = testbed(&dir, ECHO);
-    command.env_remove("RUST_BACKTRACE");
+    let command = testbed(&dir, ECHO);
     output(command).stderr.assert_contains("it last logged: []");
 }
 

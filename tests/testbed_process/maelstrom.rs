@@ -194,10 +194,10 @@ fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
     let dir = empty_dir("link");
     let link = dir.join("maelstrom");
     std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_hubcast"), &link).unwrap();
-    let mut command = Command::new(&link);
+    let mut command = clean_command(&link);
     let args = "test -w broadcast --virtual --node-count 5 --rate 10 --time-limit 2";
     command.args(args.split(' ')).current_dir(&dir);
-    let stdout = run_command(0, command.env_remove("MAELSTROM")).stdout;
+    let stdout = run_command(0, command).stdout;
     stdout.assert_ends_with("Everything looks good! ヽ(‘ー`)ノ\n");
     let results = read("link/store/latest/results.edn");
     stdout.assert_contains(&format!("\n{results}\n\nEverything"));

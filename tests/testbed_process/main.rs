@@ -52,7 +52,7 @@ use text::Text;
 fn testbed_with_ulimit(dir: &Path, limit: &str, args: &str) -> Command {
     let script = format!("ulimit -c 0; ulimit {limit}; exec \"$0\" {args}");
     let mut command = shell(&script, env!("CARGO_BIN_EXE_testbed"));
-    command.current_dir(dir).env_remove("MAELSTROM");
+    command.current_dir(dir);
     command
 }
 
@@ -89,7 +89,7 @@ fn testbed_beside(dir: &Path, args: &str) -> Command {
             fs::hard_link(program, link).unwrap();
         }
     }
-    let program = interruptible(dir.join("testbed").to_str().unwrap());
+    let program = clean_command(dir.join("testbed"));
     as_typed(program, "testbed", dir, args)
 }
 

@@ -62,7 +62,7 @@ impl Home {
     #[track_caller]
     fn shell(&self, script: &str) -> Exited {
         let mut command = shell(script, env!("CARGO_BIN_EXE_hubcast"));
-        run_command(0, command.current_dir(&self.0).env_remove("MAELSTROM"))
+        run_command(0, command.current_dir(&self.0))
     }
 }
 

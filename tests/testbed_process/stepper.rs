@@ -46,8 +46,8 @@ fn a_panic_names_its_line_in_virtual_time() {
 fn a_panic_names_its_line_in_a_real_process() {
     let (edit, place) = find_panic();
     let dir = compile_edit("real-panic", edit, PROCESS);
-    let mut command = testbed_beside(&dir, "efficient --bin star --node-count 3");
-    let printed = run_command(1, command.env_remove("RUST_BACKTRACE")).printed();
+    let command = testbed_beside(&dir, "efficient --bin star --node-count 3");
+    let printed = run_command(1, command).printed();
     printed.assert_contains(&place);
 }
 

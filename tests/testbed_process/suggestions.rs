@@ -36,7 +36,7 @@ impl User {
     /// The user's shell, with this line pasted into it.
     fn shell(&self, line: &str) -> Command {
         let mut command = shell(line, self.program);
-        command.current_dir(&self.dir).env_remove("MAELSTROM");
+        command.current_dir(&self.dir);
         let path = std::env::var("PATH").unwrap();
         command.env("PATH", format!("../bin:{path}"));
         if self.program != "hubcast" {
@@ -82,6 +82,8 @@ fn the_check_finds_missing_paths_and_invalid_commands() {
         ("reports: store/*/latest/report.html store/*/report.html", 1),
         ("(kept in target/runs/trace).", 1),
         ("no /its/file, and no ./typed", 0),
+        ("it last logged: no /it...ile", 0),
+        ("no /our...ile, and no /it...report", 2),
         ("trace:  hubcast trace store/trace/latest 11", 0),
         ("trace:  hubcast trace store/trace/latest 99", 1),
         ("rerun:  hubcast challenges 3b --bin star", 0),

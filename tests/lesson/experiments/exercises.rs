@@ -2,11 +2,10 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use super::{PAGE, Project, TRAP, edit_link, find_solution};
 use crate::pages::read;
-use crate::processes::empty_dir;
+use crate::processes::{clean_command, empty_dir};
 
 const BACKOFF: &str = "A capped backoff";
 const GO_BACK_N: &str = "Send each value once";
@@ -54,7 +53,7 @@ impl Home {
 
     fn new(name: &str) -> Home {
         let dir = empty_dir(name);
-        let output = Command::new(Home::HUBCAST)
+        let output = clean_command(Home::HUBCAST)
             .arg("examples")
             .arg(&dir)
             .output();

@@ -62,9 +62,15 @@ fn stdin_closes_only_after_the_queued_input() {
     });
 }
 
+/// A script that prints `text` in one write, and then echoes its input. `dd` collects the output,
+/// because bash's `printf` writes each line separately.
+fn write_at_once(text: &str) -> String {
+    format!("printf '{text}' | dd obs=512; cat")
+}
+
 #[test]
 fn a_line_that_we_have_not_read_to_its_end_lacks_no_newline() {
-    with_nodes(&[r"printf '{}\n{}\n{'; cat"], |nodes| {
+    with_nodes(&[&write_at_once(r"{}\n{}\n{")], |nodes| {
         next_line(nodes, 0).unwrap();
         nodes.send(0, b"}").unwrap();
         assert_eq!(nodes.partial_line(0), "");
@@ -73,7 +79,7 @@ fn a_line_that_we_have_not_read_to_its_end_lacks_no_newline() {
 
 #[test]
 fn a_partial_line_is_known_until_it_ends() {
-    with_nodes(&[r"printf '{}\nStart'; cat"], |nodes| {
+    with_nodes(&[&write_at_once(r"{}\nStart")], |nodes| {
         next_line(nodes, 0).unwrap();
         nodes
             .partial_line(0)
