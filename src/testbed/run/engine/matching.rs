@@ -87,13 +87,14 @@ impl Engine<'_> {
                 self.handle_observation(now, src, msg_id, body);
             }
 
-            // This address has sent `init` to a restarted node.
+            // This address has sent `init` or `topology` to a restarted node.
             Purpose::Restart { node, incarnation } if node == src => {
                 if self.clients.addresses.has_sent(id) {
                     if acknowledged_type(body) == Some("init") {
                         self.clients.addresses.note_init_ok(address);
                     }
                     self.handle_init_ok_after_restart(now, src, incarnation, body)?;
+                    self.end_wait_for_topology(src, id)?;
                 }
             }
             _ => {

@@ -1,4 +1,9 @@
+use std::collections::BTreeMap;
+use std::sync::mpsc;
+
 use super::*;
+use crate::commands::stories::story_options;
+use crate::nodes::program::Program;
 use crate::nodes::sans_io::{Node, SansIoHost};
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
@@ -283,4 +288,83 @@ fn retransmissions_are_counted_only_in_the_stars_streams() {
     assert_eq!(count(r#""type":"delta","offset":0,"values":[8]"#), None);
     assert_eq!(count(r#""type":"delta","seq":0,"values":[7]"#), None);
     assert_eq!(count(r#""type":"forward","offset":0,"values":[7]"#), None);
+}
+
+/// A node that takes its time over `topology` after a restart, and handles other requests meanwhile.
+#[derive(Clone)]
+struct SlowSetup {
+    delay: Duration,
+    reply_type: &'static str,
+    /// Its reply to `topology`, and when that is due.
+    pending: Option<(Instant, Vec<u8>)>,
+    /// The type of each request, and when it arrived.
+    requests: mpsc::Sender<(String, Instant)>,
+}
+
+impl Node for SlowSetup {
+    fn handle_line(&mut self, now: Instant, line: &[u8], out: &mut Vec<u8>) {
+        let json = Json::parse(line).unwrap();
+        let request = Message::read(&json).unwrap();
+        let kind = request.kind().unwrap();
+        self.requests.send((kind.into(), now)).unwrap();
+        if kind != "topology" || now == Instant::ZERO {
+            return reply("n0", &json, out);
+        }
+
+        let (_, line) = self.pending.insert((now + self.delay, Vec::new()));
+        message::write(line, "n0", request.src, |reply| {
+            reply.text("type", self.reply_type);
+            reply.value("in_reply_to", request.msg_id.unwrap());
+        });
+    }
+
+    fn end_turn(&mut self, now: Instant, out: &mut Vec<u8>) {
+        if let Some((_, line)) = self.pending.take_if(|(due, _)| *due <= now) {
+            out.extend(line);
+        }
+    }
+
+    fn poll_timeout(&self) -> Option<Instant> {
+        self.pending.as_ref().map(|(due, _)| *due)
+    }
+}
+
+#[test]
+fn a_held_request_waits_up_to_500_ms_for_the_reply_to_topology() {
+    for (delay_ms, reply_type, steps, expected_ms) in [
+        (0, "topology_ok", "300 broadcast n0 1", 0),
+        (300, "topology_ok", "300 broadcast n0 1", 300),
+        (300, "topology_ok", "400 broadcast n0 1", 300),
+        (100, "error", "300 broadcast n0 1", 100),
+        (9000, "topology_ok", "300 broadcast n0 1", 500),
+        // The timeout for an earlier process does not end the wait.
+        (
+            400,
+            "topology_ok",
+            "400 kill n0\n600 start n0\n600 broadcast n0 1",
+            400,
+        ),
+    ] {
+        let (requests, received) = mpsc::channel();
+        let node = SlowSetup {
+            delay: Duration::from_millis(delay_ms),
+            reply_type,
+            pending: None,
+            requests,
+        };
+        let mut nodes = SansIoHost::new(1, move || Box::new(node.clone()));
+
+        let story = format!("nodes 1\n0 kill n0\n300 start n0\n{steps}\n4000 end");
+        in_scratch_dir(|dir| {
+            let program = Program::resolve("./node");
+            let options = story_options(&story.parse().unwrap(), Some(&program), dir).unwrap();
+            let mut recording = Recording::create(dir).unwrap();
+            recording.has_values = true;
+            crate::run::run(&options, &mut nodes, recording, ProgressLine::Hidden).unwrap();
+        });
+
+        let last: BTreeMap<String, Instant> = received.try_iter().collect();
+        let waited = last["broadcast"] - last["topology"];
+        assert_eq!(waited.as_millis(), expected_ms, "in:\n{story}");
+    }
 }
