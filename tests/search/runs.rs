@@ -9,7 +9,8 @@ use crate::random::Random;
 use crate::recording::Recording;
 
 /// A problem that a correct node may have: the parts that the command must contain, and a part of
-/// the problem. Do not add one to make a seed pass; find out whose bug it is.
+/// the problem, in which `*` is any text. Do not add one to make a seed pass; find out whose bug it
+/// is.
 type Exception = (&'static [&'static str], &'static str);
 
 /// Exceptions for a run of any length.
@@ -17,7 +18,15 @@ const EXCEPTIONS: &[Exception] = &[
     // As in Maelstrom, an echo can reach a restarted node before `init`, and any error is wrong.
     (&["-w echo", "kill"], "error 11"),
     // Loss goes on during the final reads, and the node gives up on a request after a second.
-    (&["-w lin-kv", "--loss"], "its final read"),
+    // It then replies with error 0 (timeout) or 11 (temporarily unavailable).
+    (
+        &["-w lin-kv", "--loss"],
+        r#"final read: *"error"*"code":0,"#,
+    ),
+    (
+        &["-w lin-kv", "--loss"],
+        r#"final read: *"error"*"code":11,"#,
+    ),
 ];
 
 /// Exceptions for a run that proves too little. A longer run must not need them.
@@ -26,6 +35,7 @@ const TOO_LITTLE: &[Exception] = &[
     (&["-w lin-kv"], "no cas succeeded"),
     // A fault can last for the whole load. The run then proves too little, and must not pass.
     (&["--nemesis"], "succeeded, of"),
+    (&["--nemesis"], "too few to check the node"),
     (&["--nemesis"], "was sent, so nothing was checked"),
     (&["--nemesis"], "no value became stable"),
     (
@@ -102,8 +112,8 @@ pub fn check(dir: &Path, args: &str) -> Result<(), String> {
     }
 
     // A node that has stopped replying also proves too little, but more time does not help it.
-    // This is 30 times the longest interval between faults.
-    let longer = "--time-limit 300";
+    // Faults must be rare enough for a correct node to recover between them.
+    let longer = "--time-limit 300 --nemesis-interval 10";
     match find_problems(dir, &format!("{args} {longer}"))?.first() {
         Some(problem) => Err(format!("a correct node fails with {longer}: {problem}")),
         None => Ok(()),
@@ -123,7 +133,23 @@ fn find_problems(dir: &Path, args: &str) -> Result<Vec<String>, String> {
 }
 
 fn is_among(exceptions: &[Exception], args: &str, problem: &str) -> bool {
-    exceptions
-        .iter()
-        .any(|(options, part)| options.iter().all(|it| args.contains(it)) && problem.contains(part))
+    exceptions.iter().any(|(options, pattern)| {
+        options.iter().all(|it| args.contains(it))
+            && pattern.split('*').all(|it| problem.contains(it))
+    })
+}
+
+#[test]
+fn loss_excuses_a_final_read_only_if_the_node_gave_up() {
+    for (reply, is_excused) in [
+        (r#"{"type":"error","code":11,"text":"no leader"}"#, true),
+        (r#"{"type":"error","code":13,"text":"crash"}"#, false),
+        (r#"{"type":"read_ok"}"#, false),
+    ] {
+        let problem = format!("n0 sent an unexpected reply to its final read: {reply}");
+        assert_eq!(
+            is_among(EXCEPTIONS, "-w lin-kv --loss 0.05", &problem),
+            is_excused
+        );
+    }
 }
