@@ -26,7 +26,7 @@ use std::sync::{Mutex, OnceLock};
 use crate::compare::{Match, Tolerance, compare, correct, split};
 use crate::outputs::capture;
 use crate::pages::{chapters, code_blocks, find_files, may_refresh, read, reference, root, write};
-use crate::processes::{clean_command, require};
+use crate::processes::{clean_command, find_python, require};
 use crate::rust;
 
 const PROGRAMS: &str = "src/lesson/programs";
@@ -195,15 +195,11 @@ fn prepare(program: &str) -> PathBuf {
 }
 
 /// Returns the `PATH` for all runs, starting with `hubcast` and the real Python interpreter.
-/// `python3` may be a version manager's shim, which starts more slowly than the node.
 fn search_path() -> &'static OsStr {
     static PATH: OnceLock<OsString> = OnceLock::new();
     PATH.get_or_init(|| {
-        let script = "import sys; print(sys.executable)";
-        let python = Command::new("python3").args(["-c", script]).output();
-        let python = python.map(|output| output.stdout).unwrap_or_default();
-        let python = String::from_utf8_lossy(&python);
-        let programs = [env!("CARGO_BIN_EXE_hubcast"), &python].map(Path::new);
+        let python = find_python();
+        let programs = [Path::new(env!("CARGO_BIN_EXE_hubcast")), &python];
         let dirs = programs.into_iter().filter_map(Path::parent);
         let inherited = std::env::var_os("PATH").unwrap_or_default();
         let inherited = std::env::split_paths(&inherited);

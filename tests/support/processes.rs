@@ -68,6 +68,15 @@ pub fn require(tool: &str) -> bool {
     is_installed
 }
 
+/// The real Python interpreter, or an empty path if there is none. `python3` may be a version
+/// manager's shim, which starts more slowly than a node.
+pub fn find_python() -> PathBuf {
+    let script = "import sys; print(sys.executable)";
+    let output = Command::new("python3").args(["-c", script]).output();
+    let stdout = output.map(|output| output.stdout).unwrap_or_default();
+    String::from_utf8_lossy(&stdout).trim_end().into()
+}
+
 /// Quotes a path as one word, for a shell script or the arguments of [`testbed`] and [`installed`].
 pub fn quote(path: impl AsRef<Path>) -> String {
     hubcast::config::quote(path.as_ref().to_str().unwrap())

@@ -4,9 +4,9 @@ workload broadcast
 nodes 5
 latency 0
 1000 broadcast n2 11
-2000 cut n1
-2100 broadcast n0 12
-2100 broadcast n1 13
-22000 heal
-32000 end
+3000 cut n1
+3100 broadcast n0 12
+3100 broadcast n1 13
+23000 heal
+33000 end
 expect all

@@ -4,9 +4,9 @@ workload g-counter
 nodes 3
 latency 0
 1000 add n2 1
-2000 cut n1
-2100 add n0 2
-2100 add n1 4
-22000 heal
-32000 end
+3000 cut n1
+3100 add n0 2
+3100 add n1 4
+23000 heal
+33000 end
 expect all
