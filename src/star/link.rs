@@ -189,8 +189,8 @@ impl Link {
 
     /// Forgets the values that the neighbour has acknowledged.
     fn handle_ack(&mut self, now: Instant, ack: usize) {
-        // An ack can be old news, or even go backwards if its delta was delayed. One for values
-        // that we have not sent was meant for this node before a restart.
+        // An ack can be old news, or even go backwards if its delta was delayed. An ack beyond
+        // `sent` counts the stream that this node sent before it restarted.
         if ack <= self.acked || ack > self.sent {
             return;
         }

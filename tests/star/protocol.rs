@@ -293,7 +293,7 @@ fn a_delta_takes_values_until_it_holds_a_mebibyte() {
     leaf.at(0).accepts(8);
     leaf.at(0).sends("n0", delta([&long, "7"]));
 
-    // The 8 is no batch that is due: it waits for an ack.
+    // The 8 starts no batch timer: it waits for an ack.
     leaf.at(0).writes_for(2000);
     leaf.at(3400).sends("n0", delta([&long, "7"]));
 }

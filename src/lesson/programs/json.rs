@@ -21,7 +21,7 @@ pub enum Json {
     Number(String),
     String(String),
     Array(Vec<Json>),
-    /// The fields, sorted by key. A `BTreeMap` would take over 600 bytes for a single one.
+    /// The fields, sorted by key. A `BTreeMap` would take over 600 bytes even for one field.
     Object(Box<[(String, Json)]>),
 }
 
@@ -138,7 +138,7 @@ impl Parser<'_> {
     }
 
     /// Reads a run of `\u` escapes. They count in UTF-16, where a character may take two units.
-    /// Half of such a pair is no character, and replacing it would change the sender's data.
+    /// A lone surrogate is not a character, and replacing it would change the sender's data.
     fn unicode_escapes(&mut self) -> Parsed<String> {
         let mut units = vec![self.four_hex_digits()?];
         while self.take("\\u") {
