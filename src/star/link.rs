@@ -73,7 +73,7 @@ impl Delta {
 ///
 /// At all times, `acked <= sent <= acked + unacked.len()`: we send only what we have queued, and
 /// the neighbour can acknowledge only what we have sent.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Link {
     pub neighbour: String,
     /// Whether a new value waits for others to share its delta, instead of leaving at once.

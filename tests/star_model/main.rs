@@ -1,0 +1,157 @@
+//! Runs the model in `model.rs` on the star's link, and on broken copies of it.
+//!
+//! The model needs a `Link`'s private fields. So each test copies the star, declares the model at
+//! the end of `link.rs`, and compiles that with the project's model checker.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+#[path = "../support/processes.rs"]
+mod processes;
+#[path = "../support/text.rs"]
+mod text;
+use processes::{Exited, empty_dir, output, root, run_command};
+use text::Text;
+
+// This lets `cargo fmt` find it.
+#[cfg(false)]
+mod model;
+
+/// Some text of `link.rs`, and its replacement.
+type Edit = (&'static str, &'static str);
+
+/// The model's values have one byte each, so two fill a delta, and a third makes a backlog.
+const SMALL_DELTAS: Edit = ("FULL_DELTA: usize = 1 << 20", "FULL_DELTA: usize = 2");
+
+/// One run of the model.
+struct Search<'a> {
+    edits: &'a [Edit],
+    /// How many values the hub and the leaf may queue. The model tries each pair in turn.
+    sizes: &'a [[usize; 2]],
+    has_restarts: bool,
+    /// Optimising takes longer than a search that ends early.
+    is_optimised: bool,
+}
+
+const SEARCH: Search<'_> = Search {
+    edits: &[],
+    // Without durations the two ends are alike, so these are all the ways to share four values.
+    sizes: &[[4, 0], [2, 2], [3, 1]],
+    has_restarts: false,
+    is_optimised: false,
+};
+
+impl Search<'_> {
+    /// Compiles and runs the model, and prints its findings under this `name`.
+    fn run(&self, name: &str) -> Exited {
+        let dir = empty_dir(name);
+        self.write_sources(&dir);
+
+        let mut rustc = Command::new("rustc");
+        rustc.args(["--edition=2024", "-Cdebug-assertions", "main.rs"]);
+        rustc.args(self.is_optimised.then_some("-Copt-level=1"));
+        run_command(0, rustc.current_dir(&dir));
+
+        let exited = output(Command::new(dir.join("main")).env("RUST_BACKTRACE", "0"));
+        println!("{name}:\n{}", exited.printed());
+        exited
+    }
+
+    fn write_sources(&self, dir: &Path) {
+        let read = |path| fs::read_to_string(root().join(path)).unwrap();
+        let link = read("src/star/link.rs") + "pub mod model;";
+        // The checker's threads share values.
+        let message = read("src/star/message.rs").replace("rc::Rc;", "sync::Arc as Rc;");
+        let main = format!(
+            "mod json; mod link; mod message; mod model_checker;
+            fn main() {{ for size in {:?} {{ link::model::check(size, {}); }} }}",
+            self.sizes, self.has_restarts
+        );
+
+        fs::create_dir_all(dir.join("link")).unwrap();
+        for (path, text) in [
+            ("main.rs", main),
+            ("json.rs", read("src/star/json.rs")),
+            ("message.rs", message),
+            ("link.rs", self.edits.iter().fold(link, apply)),
+            ("link/model.rs", read("tests/star_model/model.rs")),
+            ("model_checker.rs", read("src/hubcast/model_checker.rs")),
+        ] {
+            fs::write(dir.join(path), text).unwrap();
+        }
+    }
+
+    /// Asserts that the model reports this `violation`, with a path of this many `steps`.
+    fn assert_fails(&self, name: &str, violation: &str, steps: usize) {
+        let report = self.run(name).with_status(101).stderr;
+        report.assert_contains(violation);
+
+        let path = report.lines().filter(|line| line.starts_with("the "));
+        assert_eq!(path.count(), steps, "steps for: {name}");
+    }
+}
+
+fn apply(link: String, (old, new): &Edit) -> String {
+    assert_eq!(link.matches(old).count(), 1, "occurrences of {old}");
+    link.replace(old, new)
+}
+
+#[test]
+fn a_restart_breaks_the_order_of_the_counts() {
+    let search = Search {
+        has_restarts: true,
+        ..SEARCH
+    };
+    search.assert_fails("a restart", "ordered counts", 4);
+}
+
+/// CI runs these at the lowest priority.
+mod cpu_bound {
+    use super::*;
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn the_stars_link_keeps_its_invariants_delivers_and_falls_silent() {
+        for (name, edits) in [("the star", &[][..]), ("small deltas", &[SMALL_DELTAS])] {
+            let search = Search {
+                edits,
+                is_optimised: true,
+                ..SEARCH
+            };
+            search.run(name).with_status(0);
+        }
+    }
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn every_broken_link_fails_the_stars_model() {
+        let fails = |name, edits: &[Edit], violation, steps| {
+            Search { edits, ..SEARCH }.assert_fails(name, violation, steps);
+        };
+
+        let edit = ("(count > 0).then_some(now + RETRANSMIT_AFTER)", "None");
+        fails("never retransmits", &[edit], "running timer", 2);
+
+        let edit = ("if self.acked == self.sent {", "if true {");
+        fails("any ack stops the timer", &[edit], "running timer", 7);
+
+        let edits = [SMALL_DELTAS, ("self.flush_at = Some(now);", "")];
+        fails("forgets the backlog", &edits, "delivery", 3);
+
+        let edit = ("self.received.max(end)", "self.received + values.len()");
+        fails("counts duplicates", &[edit], "no final state", 3);
+
+        let edit = ("self.received.max(end)", "end");
+        fails("believes a late delta", &[edit], "ordered counts", 8);
+
+        let edit = ("if !values.is_empty() {", "if end > self.received {");
+        fails("never acks a duplicate", &[edit], "no final state", 4);
+
+        let edit = ("if !values.is_empty() {", "if true {");
+        fails("acks an ack", &[edit], "no final state", 1);
+
+        let edit = ("drain(..ack - self.acked)", "clear()");
+        fails("any ack empties the queue", &[edit], "no gaps", 6);
+    }
+}
