@@ -10,7 +10,8 @@ fn star_solves_challenges_3a_to_3e() {
     stdout.assert_contains("\nPASS: 5 of 5 passed");
     let args = "challenges --only 1 --virtual --bin star";
     let stderr = run(2, "star-challenges", args).stderr;
-    stderr.assert_contains("leave --virtual out");
+    stderr.assert_contains_all(&["broadcast", "leave --virtual out"]);
+    stderr.assert_lacks("--bin");
 }
 
 #[test]

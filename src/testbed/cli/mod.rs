@@ -264,8 +264,9 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
             .map_err(|error| args::suggest_bin(&specs, args, &word).unwrap_or(error))?;
     }
 
-    if challenges.virtual_time && (challenges.maelstrom || !challenges.has_nodes_in_memory()) {
-        return reject(options::NOT_IN_MEMORY.into());
+    if challenges.virtual_time {
+        let bin = challenges.bin.as_ref();
+        options::check_virtual(bin, challenges.has_only_broadcast(), challenges.maelstrom)?;
     }
     Ok(Command::Challenges(challenges))
 }

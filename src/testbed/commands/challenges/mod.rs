@@ -84,12 +84,8 @@ impl Challenges {
         self.chosen().filter(|run| self.has_program(run)).collect()
     }
 
-    /// Whether all chosen challenges can run in memory. `flood` and `star` only support
-    /// `broadcast`.
-    pub fn has_nodes_in_memory(&self) -> bool {
-        self.bin.as_ref().is_none_or(|program| {
-            program.is_built_in() && self.chosen().all(Challenge::is_broadcast)
-        })
+    pub fn has_only_broadcast(&self) -> bool {
+        self.chosen().all(Challenge::is_broadcast)
     }
 
     /// The program for challenge `id`, such as `3d` or `3d.py`, with its arguments. `None` for

@@ -4,16 +4,34 @@ use hubcast::config::UsageError;
 
 use super::nodes::NodeNaming;
 use super::{Concurrency, OPTIONS, Options, WORKLOAD, accepted, node_config};
+use crate::nodes::program::Program;
 use crate::support::args;
 use crate::workloads::{self, Group};
 
 /// The maximum number of node processes. Each adds a pipe to every poll.
 const MAX_PROCESSES: usize = 500;
 
-/// The error if `--virtual` is combined with another program or with `--maelstrom`.
-pub const NOT_IN_MEMORY: &str = "--virtual can simulate only the full node and, for broadcast, \
-     flood or a star's source, as in --bin src/star.rs; leave --virtual out to test an \
-     executable, another source or another workload, or to use --maelstrom";
+/// Rejects a run that `--virtual` cannot simulate. Without a `bin`, the node is hubcast.
+pub fn check_virtual(
+    bin: Option<&Program>,
+    is_broadcast: bool,
+    has_maelstrom: bool,
+) -> Result<(), UsageError> {
+    if has_maelstrom || bin.is_some_and(|program| !program.is_built_in()) {
+        return reject(
+            "--virtual can simulate only the full node, flood or a star's source, as in --bin \
+             src/star.rs; leave --virtual out to test an executable or another source, or to use \
+             --maelstrom",
+        );
+    }
+    if bin.is_some() && !is_broadcast {
+        return reject(
+            "a star or flood is simulated only for broadcast; leave --virtual out to test \
+             another workload",
+        );
+    }
+    Ok(())
+}
 
 /// Turns each `--name=value` into two arguments.
 fn split_attached_values(args: &[String]) -> Vec<String> {
@@ -97,15 +115,8 @@ impl Options {
     /// Rejects options that do not fit the run's clock. With `--virtual`, the nodes run in the
     /// testbed's memory on a simulated clock. Otherwise they are processes, in real time.
     fn check_time(&self) -> Result<(), UsageError> {
-        // Without `--bin`, the node is hubcast, which can run in memory. So can the example nodes
-        // that are built into the testbed, but only with `broadcast`.
-        let can_run_in_memory = self
-            .nodes
-            .bin
-            .as_ref()
-            .is_none_or(|program| program.is_built_in() && self.is_broadcast());
-        if self.virtual_time && (self.maelstrom || !can_run_in_memory) {
-            return reject(NOT_IN_MEMORY);
+        if self.virtual_time {
+            check_virtual(self.nodes.bin.as_ref(), self.is_broadcast(), self.maelstrom)?;
         }
         if !self.faults.stall.is_zero() && (!self.virtual_time || self.nodes.bin.is_some()) {
             return reject("--stall-ms is for hubcast in memory: it needs --virtual, and no --bin");

@@ -25,7 +25,7 @@ use crate::workloads::{self, Load};
 use crate::world::nemesis::FaultType;
 use crate::world::network::NetworkConfig;
 
-pub use checks::NOT_IN_MEMORY;
+pub use checks::check_virtual;
 pub use concurrency::Concurrency;
 use groups::{FaultOptions, LoadOptions, NodeOptions, OutputOptions, RuleOptions};
 pub use set::OPTIONS;
