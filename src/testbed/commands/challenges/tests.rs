@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
@@ -164,25 +165,55 @@ fn parse(args: &str) -> Challenges {
 }
 
 #[test]
-fn challenges_use_the_official_options_and_limits() {
+fn challenges_use_the_documented_options_and_limits() {
     let options = |id: &str| {
         let run = CHALLENGES.iter().find(|run| run.id == id);
         let run = run.unwrap_or_else(|| panic!("challenge {id} should exist"));
         run.options(&Challenges::default()).unwrap()
     };
-    let broadcast = options("3e");
-    assert_eq!((broadcast.nodes.count, broadcast.load.rate), (25, 100.0));
-    assert_eq!(broadcast.network.latency, Duration::from_millis(100));
-    assert_eq!(broadcast.directory(), "challenges/3e");
-    let names = |id: &str| limits(&options(id)).iter().map(|limit| limit.name);
-    assert!(names("3d").eq(["3d"]) && names("3e").eq(["3e"]));
-    assert!(names("3c").next().is_none() && names("1").next().is_none());
+    assert_eq!(options("3e").directory(), "challenges/3e");
     assert!(options("3c").has_jepsens_partitions());
-    let one_node = options("3a");
-    assert_eq!(one_node.nodes.count, 1);
-    assert_eq!(one_node.load.concurrency, Concurrency::EachNode(1));
-    assert!(one_node.network.latency.is_zero() && one_node.faults.types.is_empty());
-    assert_eq!(one_node.rules.availability, 0.0);
+    assert_eq!(options("3a").load.concurrency, Concurrency::EachNode(1));
+
+    let page = include_str!("../../../docs/testing.md");
+    let (_, table) = page.split_once("| Challenge |").unwrap();
+    let mut listed = BTreeSet::new();
+    for row in table.lines().skip(2).take_while(|row| !row.is_empty()) {
+        let cells = Vec::from_iter(row.trim_matches('|').split('|').map(str::trim));
+        for id in cells[0].split(", ") {
+            assert_eq!(cells[1..], describe_settings(&options(id)), "{id}");
+            listed.insert(id);
+        }
+    }
+    assert_eq!(listed, CHALLENGES.map(|run| run.id).into());
+}
+
+/// A run's cells in the manual's table of the challenges.
+fn describe_settings(options: &Options) -> [String; 7] {
+    let mut demands = Vec::from_iter(limits(options).iter().map(|limit| {
+        let (messages, median, maximum) = (limit.messages_per_op, limit.median, limit.maximum);
+        format!("{messages} messages, median {median} ms, maximum {maximum} ms")
+    }));
+    if options.rules.availability == 1.0 {
+        demands.push("total availability".into());
+    }
+    demands.extend(
+        options
+            .rules
+            .consistency
+            .map(|model| model.names().join(", ")),
+    );
+
+    let faults = Vec::from_iter(options.faults.types.iter().map(|fault| fault.name()));
+    [
+        format!("`{}`", options.workload.name()),
+        options.nodes.count.to_string(),
+        options.load.rate.to_string(),
+        format!("{} s", options.load.time_limit.as_secs()),
+        format!("{} ms", options.network.latency.as_millis()),
+        faults.join(", "),
+        demands.join(", "),
+    ]
 }
 
 #[test]
