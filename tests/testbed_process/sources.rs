@@ -295,3 +295,38 @@ fn an_extended_project_passes_its_tests_and_is_not_the_installed_star() {
     let args = format!("efficient --node-count 2 {SHORT} --bin target/debug/star");
     home.run(0, &args).stderr.assert_lacks("installed");
 }
+
+/// Makes the star a counter. Each increment spreads as a unique string that ends in its amount.
+const COUNTER: &str = r#"
+    "add" => {
+        let entry = format!("{} {} {}", self.id, self.values.len(), body.count("delta")?);
+        self.add_value(now, &Value::new(&json::string(&entry)), src);
+        message.reply(out, &self.id, "add_ok", &[]);
+    }
+    "read" => {
+        let amount = |it: &Value| it.to_string().rsplit([' ', '"']).nth(1)?.parse::<u64>().ok();
+        let sum: u64 = self.values.iter().filter_map(amount).sum();
+        message.reply(out, &self.id, "read_ok", &[("value", &sum)]);
+    }
+    "unused" =>"#;
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_readmes_second_node_runs_beside_the_star() {
+    let home = Home::new("second-node");
+    let readme = fs::read_to_string(home.0.join("README.md")).unwrap();
+    let (_, recipe) = readme.split_once("## A second node").unwrap();
+    let mut blocks = recipe.split("```").filter_map(|it| it.strip_prefix("sh\n"));
+    home.shell(blocks.next().unwrap());
+
+    let path = blocks.next().unwrap().split_whitespace().last().unwrap();
+    let copy = fs::read_to_string(home.0.join(path)).unwrap();
+    fs::write(home.0.join(path), copy.replace(r#""read" =>"#, COUNTER)).unwrap();
+
+    // The challenge itself would take half a minute.
+    let short = "--node-count 3 --rate 50 --time-limit 1 --quiet 3";
+    home.run(0, &format!("test -w g-counter {short} --bin {path}"));
+
+    // Cargo accepts both programs, and still knows which one to run.
+    home.shell("cargo check --target-dir target --bin counter && cargo run --target-dir target");
+}
