@@ -146,7 +146,7 @@ impl Figure {
     }
 }
 
-fn split_row(line: &str) -> Vec<&str> {
+pub fn split_row(line: &str) -> Vec<&str> {
     line.trim_matches('|').split('|').map(str::trim).collect()
 }
 

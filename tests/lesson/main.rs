@@ -21,6 +21,7 @@
 //! With `REFRESH=1`, these commands update the pages' outputs, figures and linked line
 //! numbers. Review the surrounding prose afterwards.
 
+mod breakdown;
 mod commands;
 mod compare;
 mod experiments;
