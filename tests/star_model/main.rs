@@ -11,7 +11,7 @@ use std::process::Command;
 mod processes;
 #[path = "../support/text.rs"]
 mod text;
-use processes::{Exited, empty_dir, output, root, run_command};
+use processes::{Exited, clean_command, empty_dir, output, root, run_command};
 use text::Text;
 
 // This lets `cargo fmt` find it.
@@ -53,7 +53,7 @@ impl Search<'_> {
         rustc.args(self.is_optimised.then_some("-Copt-level=1"));
         run_command(0, rustc.current_dir(&dir));
 
-        let exited = output(Command::new(dir.join("main")).env("RUST_BACKTRACE", "0"));
+        let exited = output(clean_command(dir.join("main")));
         println!("{name}:\n{}", exited.printed());
         exited
     }
