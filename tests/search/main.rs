@@ -1,5 +1,5 @@
 //! Searches for wrong verdicts: runs random stories and options through the real commands, in
-//! virtual time, and checks each result against the manual.
+//! virtual time, and checks each result against the manual, and some traces against the recording.
 //!
 //! `SEEDS=1000-6000 ./run.sh test-long wrong_verdicts` tries other seeds.
 
@@ -15,6 +15,7 @@ mod star_edit;
 mod story;
 #[path = "../support/size.rs"]
 mod test_size;
+mod traces;
 
 use std::ops::Range;
 

@@ -90,7 +90,7 @@ impl Recording {
         for (index, invoke) in self.history.iter().enumerate() {
             if text(invoke, "event") == "invoke" && kinds.contains(&text(invoke, "op")) {
                 let mut later = self.history[index + 1..].iter();
-                let end = later.find(|it| it.get("client") == invoke.get("client"));
+                let end = later.find(|it| text(it, "client") == text(invoke, "client"));
                 let ok = end.filter(|it| text(it, "event") == "ok");
                 operations.push(Operation { invoke, ok });
             }
@@ -108,17 +108,20 @@ fn read_lines(path: &Path) -> Vec<Line> {
         .collect()
 }
 
-/// A string field; empty if it is missing.
+/// A field that the line must have. Otherwise a renamed field would turn off a rule unnoticed.
+pub fn field<'a>(line: &'a Line, name: &str) -> &'a Line {
+    line.get(name)
+        .unwrap_or_else(|| panic!("no field {name} in {line}"))
+}
+
 pub fn text<'a>(line: &'a Line, name: &str) -> &'a str {
-    line.get(name).and_then(Json::as_str).unwrap_or_default()
+    field(line, name).as_str().unwrap()
 }
 
-/// An integer field; 0 if it is missing.
 pub fn int(line: &Line, name: &str) -> i64 {
-    line.get(name).and_then(Json::as_int).unwrap_or_default()
+    field(line, name).as_int().unwrap()
 }
 
-/// A list field; empty if it is missing.
 pub fn list<'a>(line: &'a Line, name: &str) -> &'a [Line] {
-    line.get(name).and_then(Json::as_array).unwrap_or_default()
+    field(line, name).as_array().unwrap()
 }

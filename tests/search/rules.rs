@@ -6,8 +6,9 @@ use std::path::Path;
 use hubcast::json::Json;
 
 use crate::processes::trace_story;
-use crate::recording::{Line, Recording, int, list, text};
+use crate::recording::{Line, Recording, field, int, list, text};
 use crate::story::{Node, RECOVERY_MS, Story};
+use crate::traces::find_false_claim;
 
 /// The first rule that is broken, if any.
 type Checked = Result<(), &'static str>;
@@ -25,6 +26,12 @@ pub fn check(dir: &Path, story: &Story) -> Checked {
     check_recovery(story, &run)?;
     check_files(story, &run)?;
     check_verdict(story, &run)?;
+    if story.write == "broadcast"
+        && matches!(story.node, Node::Star | Node::Full)
+        && let Some(claim) = find_false_claim(dir, &run)
+    {
+        return Err(claim.rule);
+    }
 
     let captioned = trace(dir, &story.with_captions())?;
     require(
@@ -70,7 +77,7 @@ fn check_timeouts(run: &Recording) -> Checked {
 fn check_restarts(story: &Story, run: &Recording) -> Checked {
     let mut bodies = run
         .events(&["send"])
-        .filter_map(|it| it.get("message")?.get("body"));
+        .map(|it| field(field(it, "message"), "body"));
     require(
         story.node == Node::Full || bodies.all(|body| text(body, "type") != "error"),
         "clients wait for a restarting node",
@@ -86,8 +93,13 @@ fn check_recovery(story: &Story, run: &Recording) -> Checked {
     }
 
     // A `lose` or `delay` may wait a long time for its message, so go by the recording.
-    let faults = run.events(&["start", "heal", "drop", "delay"]);
-    let last_fault = faults.map(|it| int(it, "t") + int(it, "by")).max();
+    let faults = run
+        .events(&["start", "heal", "drop"])
+        .map(|it| int(it, "t"));
+    let delays = run
+        .events(&["delay"])
+        .map(|it| int(it, "t") + int(it, "by"));
+    let last_fault = faults.chain(delays).max();
     let recovered = last_fault.map_or(0, |at| at + RECOVERY_MS as i64 * 1000);
     for write in run.operations(&[story.write]) {
         require(
@@ -104,7 +116,7 @@ fn check_recovery(story: &Story, run: &Recording) -> Checked {
 
 fn check_files(story: &Story, run: &Recording) -> Checked {
     require(
-        find_final_reads(run).len() == count_running(story, run),
+        find_final_reads(story, run).len() == count_running(story, run),
         "the history marks a final read for each running node",
     )?;
     require(
@@ -113,7 +125,7 @@ fn check_files(story: &Story, run: &Recording) -> Checked {
     )?;
 
     let faults = list(&run.results, "faults").iter();
-    let seconds = faults.filter_map(|it| it.get("end_s")?.to_string().parse::<f64>().ok());
+    let seconds = faults.filter_map(|it| field(it, "end_s").to_string().parse::<f64>().ok());
     let mut ends = Vec::from_iter(seconds.map(|it| (it * 1e6).round() as i64));
     ends.sort_unstable();
     require(
@@ -125,7 +137,7 @@ fn check_files(story: &Story, run: &Recording) -> Checked {
 }
 
 fn check_verdict(story: &Story, run: &Recording) -> Checked {
-    let final_reads = find_final_reads(run);
+    let final_reads = find_final_reads(story, run);
     let is_everywhere = |writes: Writes| {
         let mut reads = final_reads.values();
         reads.all(|read| read.is_some_and(|read| read & writes == writes))
@@ -142,7 +154,7 @@ fn check_verdict(story: &Story, run: &Recording) -> Checked {
     // The checkers also require what a read has returned. And a node that forgets may reuse an
     // offset, or return a smaller sum than before.
     let reads = run.operations(&READS).into_iter().filter_map(|it| it.ok);
-    let returned = reads.fold(0, |all, read| all | find_returned(read));
+    let returned = reads.fold(0, |all, read| all | find_returned(story, read));
     let may_fail_checker =
         !is_everywhere(returned) || story.write != "broadcast" && may_forget(story, run);
     require(
@@ -177,21 +189,26 @@ fn count_running(story: &Story, run: &Recording) -> usize {
 }
 
 fn find_acknowledged(story: &Story, run: &Recording) -> Writes {
+    let name = match story.write {
+        "broadcast" => "value",
+        "send" => "msg",
+        _ => "delta",
+    };
     let writes = run.operations(&[story.write]).into_iter();
     writes
         .filter(|write| write.ok.is_some())
-        .flat_map(|write| ["value", "msg", "delta"].map(|field| int(write.invoke, field)))
+        .map(|write| int(write.invoke, name))
         .sum()
 }
 
 /// What each client's final read returned; `None` if it failed. A log's may take several polls.
-fn find_final_reads(run: &Recording) -> BTreeMap<&str, Option<Writes>> {
+fn find_final_reads<'a>(story: &Story, run: &'a Recording) -> BTreeMap<&'a str, Option<Writes>> {
     let mut reads: BTreeMap<&str, Option<Writes>> = BTreeMap::new();
     for read in run.operations(&READS) {
         if read.invoke.get("final") == Some(&Json::Bool(true)) {
             let returned = reads.entry(text(read.invoke, "client")).or_default();
             if let Some(ok) = read.ok {
-                *returned.get_or_insert(0) |= find_returned(ok);
+                *returned.get_or_insert(0) |= find_returned(story, ok);
             }
         }
     }
@@ -199,13 +216,21 @@ fn find_final_reads(run: &Recording) -> BTreeMap<&str, Option<Writes>> {
 }
 
 /// The writes in a successful read of a set, a log or a counter.
-fn find_returned(read: &Line) -> Writes {
+fn find_returned(story: &Story, read: &Line) -> Writes {
     let at = |pair: &Line, index: usize| pair.as_array().unwrap()[index].as_int().unwrap();
-    let values = list(read, "ranges")
-        .iter()
-        .flat_map(|it| at(it, 0)..=at(it, 1));
-    let log = read.get("msgs").into_iter().flat_map(|it| list(it, "0"));
-
-    let writes = values.chain(log.map(|it| at(it, 1)));
-    writes.fold(int(read, "value"), |all, write| all | write)
+    let writes: Vec<Writes> = match story.write {
+        "broadcast" => {
+            let ranges = list(read, "ranges").iter();
+            ranges.flat_map(|it| at(it, 0)..=at(it, 1)).collect()
+        }
+        "send" => {
+            // A poll may leave out a key that has no new entries.
+            let log = field(read, "msgs")
+                .get("0")
+                .map(|it| it.as_array().unwrap());
+            log.into_iter().flatten().map(|it| at(it, 1)).collect()
+        }
+        _ => vec![int(read, "value")],
+    };
+    writes.iter().fold(0, |all, write| all | write)
 }

@@ -7,6 +7,7 @@ use hubcast::workload::Name;
 use crate::processes::testbed;
 use crate::random::Random;
 use crate::recording::Recording;
+use crate::traces::{Claim, find_false_claim};
 
 /// A problem that a correct node may have: the parts that the command must contain, and a part of
 /// the problem, in which `*` is any text. Do not add one to make a seed pass; find out whose bug it
@@ -17,8 +18,9 @@ type Exception = (&'static [&'static str], &'static str);
 const EXCEPTIONS: &[Exception] = &[
     // As in Maelstrom, an echo can reach a restarted node before `init`, and any error is wrong.
     (&["-w echo", "kill"], "error 11"),
-    // Loss goes on during the final reads, and the node gives up on a request after a second.
-    // It then replies with error 0 (timeout) or 11 (temporarily unavailable).
+    // Loss goes on during the final reads, which are not retried. So one can time out, at the
+    // client or the node (error 0), or be rejected (error 11).
+    (&["-w lin-kv", "--loss"], "did not reply to its final read"),
     (
         &["-w lin-kv", "--loss"],
         r#"final read: *"error"*"code":0,"#,
@@ -126,6 +128,11 @@ fn find_problems(dir: &Path, args: &str) -> Result<Vec<String>, String> {
     let run = Recording::of(&mut testbed(dir, args), &format!("test-{workload}"))?;
     if !run.has_one_verdict() {
         return Err("the screen, the exit code and results.json disagree".into());
+    }
+    if ["broadcast", "g-set"].contains(&workload)
+        && let Some(Claim { value, rule, .. }) = find_false_claim(dir, &run)
+    {
+        return Err(format!("`trace {value}` breaks the rule that {rule}"));
     }
 
     let problems = run.problems().filter(|it| !is_among(EXCEPTIONS, args, it));

@@ -1,0 +1,258 @@
+//! What `trace VALUE` says about the star or the full node, worked out again from a recording.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use hubcast::json::Json;
+
+use crate::processes::{empty_dir, testbed};
+use crate::recording::{Line, Recording, field, int, list, text};
+
+const HOPS: &str = "each hop of a trace is a delivered message with its value";
+const HOLDS: &str = "a hold starts at the value's first arrival";
+const DROPS: &str = "a row of drops spans its drops";
+
+/// About how many of a run's values the search traces.
+const SAMPLE: usize = 4;
+
+/// In microseconds: how far a row's time is rounded, and how close events must be to share a row.
+const ROUNDING: i64 = 500;
+const MERGE_WINDOW: i64 = 5000;
+
+/// A statement in the trace of a value.
+#[derive(Debug)]
+pub struct Claim {
+    pub value: i64,
+    pub rule: &'static str,
+    is_true: bool,
+}
+
+/// Traces a few values of the latest run in `dir`, and returns a false statement if there is one.
+pub fn find_false_claim(dir: &Path, run: &Recording) -> Option<Claim> {
+    let claims = list_claims(dir, run, SAMPLE);
+    claims.into_iter().find(|claim| !claim.is_true)
+}
+
+fn list_claims(dir: &Path, run: &Recording, sample: usize) -> Vec<Claim> {
+    let writes = run.operations(&["broadcast", "add"]);
+    let mut claims = Vec::new();
+    for write in writes.iter().step_by(writes.len() / sample + 1) {
+        let value = int(write.invoke, "value");
+        let output = testbed(dir, &format!("trace {value}")).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+
+        let checks = Spread::of(run, value).check(&String::from_utf8(output.stdout).unwrap());
+        claims.extend(checks.into_iter().map(|(rule, is_true)| Claim {
+            value,
+            rule,
+            is_true,
+        }));
+    }
+    claims
+}
+
+/// The arrival of a message with the value, or of a copy of one.
+struct Delivery<'a> {
+    src: &'a str,
+    dest: &'a str,
+    sent: i64,
+    at: i64,
+}
+
+/// What the recording says about one value.
+struct Spread<'a> {
+    run: &'a Recording,
+    value: i64,
+    /// The `send` events of the deltas with the value, by their `id`.
+    deltas: BTreeMap<i64, &'a Line>,
+    /// In the order of time, beginning with the client's request.
+    deliveries: Vec<Delivery<'a>>,
+}
+
+impl<'a> Spread<'a> {
+    fn of(run: &'a Recording, value: i64) -> Spread<'a> {
+        let mut sends = run.events(&["send"]).filter(|it| has_value(it, value));
+        let request = sends.next().unwrap();
+        let deltas = BTreeMap::from_iter(sends.map(|it| (int(it, "id"), it)));
+
+        // A request may wait for a restart. Both nodes reply as soon as they get it.
+        let reply = run.events(&["send"]).find(|it| is_reply_to(request, it));
+        let mut trips = vec![(request, reply.unwrap_or(request))];
+        trips.extend(
+            run.events(&["recv"])
+                .filter_map(|it| Some((*deltas.get(&int(it, "id"))?, it))),
+        );
+
+        let deliveries = Vec::from_iter(trips.into_iter().map(|(send, end)| Delivery {
+            src: text(field(send, "message"), "src"),
+            dest: text(field(send, "message"), "dest"),
+            sent: int(send, "t"),
+            at: int(end, "t"),
+        }));
+        Spread {
+            run,
+            value,
+            deltas,
+            deliveries,
+        }
+    }
+
+    /// The rule for each statement on a trace's screen, and whether it holds.
+    fn check(&self, screen: &str) -> Vec<(&'static str, bool)> {
+        let (rows, conclusion) = screen
+            .split_once(&format!("\nvalue {}", self.value))
+            .unwrap();
+
+        // A story's trace also counts the drops of other messages, if it has no room to show them.
+        let drops = self.list_drops(rows.contains("not shown:"));
+
+        let mut checks = Vec::new();
+        for (at, row) in read_rows(rows) {
+            if let Some((receivers, rest)) = row.split_once(" it from ") {
+                let (src, receivers) = (list_nodes(rest)[0], list_nodes(receivers));
+                let period = at - ROUNDING..=at + MERGE_WINDOW * receivers.len() as i64;
+                for dest in receivers {
+                    let hop = self.hops(src, dest).find(|it| period.contains(&it.at));
+                    checks.push((HOPS, hop.is_some()));
+                    if let (Some(hop), Some((_, held))) = (hop, rest.split_once("held for ")) {
+                        checks.push((HOLDS, self.is_hold(hop, held)));
+                    }
+                }
+            } else if let Some(count) = count_drops(&row) {
+                checks.push((DROPS, spans_drops(at, &row, count, &drops)));
+            }
+        }
+
+        let (conclusion, _) = conclusion.split_once(".\n").unwrap();
+        let words = Vec::from_iter(conclusion.split_whitespace());
+        for hop in words.windows(3).filter(|it| it[1] == "->") {
+            checks.push((HOPS, self.hops(hop[0], hop[2]).next().is_some()));
+        }
+        checks
+    }
+
+    fn hops(&self, src: &str, dest: &str) -> impl Iterator<Item = &Delivery<'a>> {
+        self.deliveries
+            .iter()
+            .filter(move |it| (it.src, it.dest) == (src, dest))
+    }
+
+    /// Whether the sender of `hop` held the value for the time that `shown` begins with.
+    fn is_hold(&self, hop: &Delivery<'_>, shown: &str) -> bool {
+        let first = self
+            .deliveries
+            .iter()
+            .find(|it| it.dest == hop.src)
+            .unwrap();
+
+        // A node holds nothing back while it is down or paused.
+        let sender = Json::Int(hop.src[1..].parse().unwrap());
+        let since = self
+            .run
+            .events(&["start", "resume"])
+            .filter(|it| list(it, "nodes").contains(&sender) && int(it, "t") <= hop.sent)
+            .fold(first.at, |since, it| since.max(int(it, "t")));
+
+        // From 10 s on, a time is shown in tenths of a second.
+        let shown = read_time(shown).unwrap();
+        let rounding = if shown < 10_000_000 { ROUNDING } else { 50_000 };
+        (hop.sent - since - shown).abs() <= rounding
+    }
+
+    /// When messages were dropped: those with the value, or all of them.
+    fn list_drops(&self, is_any: bool) -> Vec<i64> {
+        self.run
+            .events(&["drop"])
+            .filter(|it| is_any || self.deltas.contains_key(&int(it, "id")))
+            .map(|it| int(it, "t"))
+            .collect()
+    }
+}
+
+/// Whether a `row` begins and ends at one of the `drops`, and has room for `count` of them.
+fn spans_drops(at: i64, row: &str, count: usize, drops: &[i64]) -> bool {
+    let is_drop = |shown: i64| drops.iter().any(|it| (it - shown).abs() <= ROUNDING);
+
+    let until = row.strip_prefix("until ").and_then(read_time);
+    let period = at - ROUNDING..=until.unwrap_or(at + MERGE_WINDOW) + ROUNDING;
+    let spanned = drops.iter().filter(|it| period.contains(it)).count();
+    is_drop(at) && until.is_none_or(is_drop) && spanned >= count
+}
+
+fn is_reply_to(request: &Line, send: &Line) -> bool {
+    let [request, message] = [request, send].map(|it| field(it, "message"));
+    text(message, "dest") == text(request, "src")
+        && int(field(message, "body"), "in_reply_to") == int(field(request, "body"), "msg_id")
+}
+
+/// Whether a `send` event is a write of the value, or a delta with it.
+fn has_value(send: &Line, value: i64) -> bool {
+    let body = field(field(send, "message"), "body");
+    match text(body, "type") {
+        "broadcast" => int(body, "message") == value,
+        "add" => int(body, "element") == value,
+        "delta" => list(body, "values").contains(&Json::Int(value)),
+        _ => false,
+    }
+}
+
+/// Each row's time, and its words on one line.
+fn read_rows(screen: &str) -> Vec<(i64, String)> {
+    let mut rows: Vec<(i64, String)> = Vec::new();
+    for line in screen.lines() {
+        let words = line.rsplit("  ").next().unwrap().trim();
+        if let Some(at) = read_time(line) {
+            rows.push((at, words.into()));
+        } else if let Some((_, row)) = rows.last_mut() {
+            *row += &format!(" {words}");
+        }
+    }
+    rows
+}
+
+/// The time that `text` begins with, such as "1.5 s" or "20 ms", in microseconds.
+fn read_time(text: &str) -> Option<i64> {
+    let (number, unit) = text.trim_start().split_once(' ')?;
+    let scale = if unit.starts_with("ms") { 1e3 } else { 1e6 };
+    Some((number.parse::<f64>().ok()? * scale).round() as i64)
+}
+
+fn list_nodes(text: &str) -> Vec<&str> {
+    let is_node = |word: &&str| {
+        word.strip_prefix('n')
+            .is_some_and(|it| it.parse::<u8>().is_ok())
+    };
+    text.split([' ', ',']).filter(is_node).collect()
+}
+
+/// How many messages a row says were dropped; `None` for any other row.
+fn count_drops(row: &str) -> Option<usize> {
+    let (_, rest) = row.split_once(" drops ").or(row.split_once(" misses "))?;
+    let (amount, _) = rest.split_once(" message")?;
+    Some(amount.parse().unwrap_or(1))
+}
+
+/// Few random runs have these. The test also fails if a new wording hides a row from the rules.
+#[test]
+fn traces_are_true_despite_repeats_digests_and_jitter() {
+    let mut rules = BTreeSet::new();
+    for (name, options) in [
+        ("efficient", "--bin star --node-count 5 --time-limit 1"),
+        (
+            "partition",
+            "--node-count 3 --rate 5 --time-limit 5 --seed 1287",
+        ),
+        (
+            "partition",
+            "--bin star --node-count 5 --rate 10 --time-limit 5 --latency-dist exponential",
+        ),
+    ] {
+        let (dir, args) = (empty_dir("traces"), format!("{name} --virtual {options}"));
+        let run = Recording::of(&mut testbed(&dir, &args), name).unwrap();
+        for claim in list_claims(&dir, &run, usize::MAX) {
+            assert!(claim.is_true, "{claim:?} after {args}");
+            rules.insert(claim.rule);
+        }
+    }
+    assert_eq!(rules, [HOPS, HOLDS, DROPS].into());
+}
