@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use hubcast::json::Json;
 
-use super::account::describe_other_late_messages;
+use super::account::describe_other_faults;
 use crate::commands::maelstrom;
 use crate::explain::causes;
 use crate::explain::causes::wire::Wire;
@@ -92,7 +92,7 @@ fn trace_in_run(dir: &Path, item: Option<&str>) -> Result<String, String> {
 
     let mut text = run.describe_interference(&explanation) + &explanation.text(&run);
     if run.is_story {
-        text += &describe_other_late_messages(&run, &[explanation]);
+        text += &describe_other_faults(&run, &[explanation]);
     }
     Ok(text)
 }
