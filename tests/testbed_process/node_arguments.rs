@@ -101,3 +101,16 @@ fn arguments_without_a_program_are_a_usage_error() {
         exited.stderr.assert_contains(&expected);
     }
 }
+
+#[test]
+fn an_option_of_the_run_gets_a_note_if_only_the_node_got_it() {
+    let dir = dir_with_node("arguments-misplaced", "exit 1");
+    for (args, notes) in [
+        ("-- --nemesis partition --rate=5", 2),
+        ("--latency=5 -- --latency 5", 0),
+        ("-- --workload x --topology tree --seed 2 --rate-limit 5", 0),
+    ] {
+        let exited = output(testbed(&dir, &format!("test -w echo --bin ./node {args}")));
+        assert_eq!(exited.stdout.matches(" after --").count(), notes, "{args}");
+    }
+}
