@@ -364,7 +364,7 @@ fn minor_warnings_of_a_failed_run_wait_for_verbose() {
         let options = parse(args).runnable()[0].options(&parse(args)).unwrap();
         let mut counts = Counts {
             ops: 1,
-            is_minority_unwritten: true,
+            is_blocked_side_unwritten: true,
             ..Counts::default()
         };
         counts
@@ -617,4 +617,22 @@ fn torture_is_suggested_only_when_the_users_node_passes() {
         scoreboard(args, result).assert_lacks("torture");
     }
     scoreboard("3d --bin node", stalled).assert_lacks("torture");
+}
+
+#[test]
+fn replicated_transactions_get_a_whole_strict_command() {
+    for (id, model) in [("6b", "read-uncommitted"), ("6c", "read-committed")] {
+        let text = scoreboard(&format!("{id} --bin node -- fast"), result);
+        let command = text
+            .lines()
+            .find(|it| it.starts_with("  ./run.sh test "))
+            .unwrap();
+        command.assert_contains_all(&["-w txn-rw-register", model, "--nemesis partition"]);
+        command.assert_ends_with("--time-limit 20 --strict --bin node -- fast");
+    }
+    scoreboard("6b --bin node", result).assert_contains("challenges 6c --bin node\n");
+
+    for args in ["6a --bin node", "6c"] {
+        scoreboard(args, result).assert_lacks("--strict");
+    }
 }

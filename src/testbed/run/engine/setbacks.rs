@@ -51,8 +51,11 @@ impl Engine<'_> {
         setback: Setback,
         fields: impl FnOnce(&mut Object<'_>),
     ) -> Result<(), Failure> {
+        let counts = self.counts.of(operation.kind);
+        counts.setback_latency.push(now - operation.begun.time);
+
         let has_failed = setback.fails(operation);
-        let outcomes = &mut self.counts.of(operation.kind).outcomes;
+        let outcomes = &mut counts.outcomes;
         if has_failed {
             outcomes.failed += 1;
         } else {

@@ -5,14 +5,17 @@
 //! that got every value through by another route, although a partition dropped messages.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
+use crate::recording::reader::{Completion, Files};
 use crate::recording::writer::Recording;
 use crate::report::summary::Layout;
 use crate::run::options::Job;
 use crate::run::{ProgressLine, run_virtual};
 use crate::support::rng::Rng;
+use crate::support::words::duration;
 use crate::test_size::full_or_reduced;
 use crate::test_text::Text;
 use crate::tests::{in_scratch_dir, parse_run};
@@ -216,9 +219,37 @@ fn unchecked_copies_get_a_warning_if_messages_were_dropped() {
 
     // Only a user's node runs without the strict rules.
     run.result.options.nodes.bin = Some(Program::resolve("./node"));
-    screen(&run).assert_contains("--strict");
-    run.result.counts.server.dropped = 0;
+    screen(&run).assert_contains_all(&["copies agree", "add --strict"]);
+    run.result.options.job = Job::Challenge("6c");
+    screen(&run).assert_contains("copies agree");
     screen(&run).assert_lacks("--strict");
+    run.result.counts.server.dropped = 0;
+    screen(&run).assert_lacks("copies agree");
+}
+
+#[test]
+fn the_average_that_explains_a_low_rate_includes_errors() {
+    let options = parse_run(
+        "test -w lin-kv --virtual --node-count 3 --rate 100 --time-limit 2 --latency 100",
+    );
+    in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+
+        let files = Files::read(dir).unwrap();
+        let operations = files.parse().operations;
+        let average = |has_errors: bool| {
+            let counted = operations
+                .iter()
+                .filter(|it| has_errors || it.outcome == Completion::Ok);
+            let times = Vec::from_iter(counted.filter_map(|it| it.duration()));
+            duration(times.iter().sum::<Duration>() / times.len() as u32)
+        };
+
+        assert_ne!(average(true), average(false));
+        let expected = format!("{} on average", average(true));
+        screen(&ExplainedRun::new(result, dir)).assert_contains(&expected);
+    });
 }
 
 #[test]

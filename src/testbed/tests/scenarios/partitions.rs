@@ -198,7 +198,7 @@ fn a_last_partition_without_a_write_gets_a_warning() {
     for (rate, is_expected) in [(0.1, true), (5.0, false)] {
         let args = format!("--virtual --bin star --node-count 3 --rate {rate}");
         let result = run_built_in(&parse(Job::Partition, &args));
-        let start = "the nodes that the last partition cut off got no write";
+        let start = "the nodes whose messages the last partition blocked got no write";
         assert_eq!(has_warning(&result, start), is_expected, "with {args}");
     }
 }
