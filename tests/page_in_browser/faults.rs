@@ -52,6 +52,7 @@ fn the_faults_come_first_only_if_recovery_was_measured() {
         page,
         "partition, start, heal, recovery, reached during the fault, cut off, watch",
     );
+    page.check_button_names();
 
     page.eval("all('#faults button').at(-1).click()");
     check_replay_in_view(page, "a link in the table leads to the replay");

@@ -294,5 +294,8 @@ pub fn check_kafka_run(page: &mut Page) {
     page.eval("$('clear').click()");
     page.seek("6.2e6");
     page.save_light_and_dark("kafka");
+
+    page.eval("hubcast.pickMessage(hubcast.messageKinds.indexOf(0)); drawn()");
+    page.check_button_names();
     page.check_console();
 }

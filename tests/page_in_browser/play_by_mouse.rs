@@ -127,6 +127,8 @@ fn play_is_legible_in_a_small_window() {
         "'why?' says that the hub is down",
         "showWhy('12').then(() => /The hub, n0, has been down since 0.000/.test($('answer').textContent) || $('answer').textContent)",
     );
+    page.eval("goTo(50); until(() => all('.message').length)");
+    page.check_button_names();
     close_session(page, session);
     page.finish();
 }

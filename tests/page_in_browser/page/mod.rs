@@ -109,6 +109,17 @@ impl Page {
         self.check_range(what, time * 1e3, 0.0..relaxed(MAX_FRAME_MS), "ms a frame");
     }
 
+    /// Checks that voice control can find each button by its text (WCAG 2.2, 2.5.3).
+    pub fn check_button_names(&mut self) {
+        self.check_none(
+            "each button's name contains its visible text",
+            r"const words = text => ` ${text} `.replace(/\W+/g, ' ');
+              const textOf = button => button.innerText ?? [...button.querySelectorAll('text')].map(each => each.textContent).join(' ');
+              nonEmpty(all(':is(button, [role=button])[aria-label]')).map(each => [each.ariaLabel, textOf(each)])
+                .filter(([name, text]) => !words(name).includes(words(text)))",
+        );
+    }
+
     pub fn check_console(&mut self) {
         let problems = std::mem::take(&mut self.problems).join("; ");
         let what = "the console has no errors, warnings or exceptions";

@@ -127,7 +127,7 @@ const itemButtons = items => {
   const shown = state.hasAllMessages ? items : items.slice(0, maximum);
   const buttons = shown.map(item => {
     const button = element('button', {type: 'button', textContent: itemText(item)});
-    button.setAttribute('aria-label', `Follow ${ITEM} ${item}`);
+    button.setAttribute('aria-label', `Follow ${itemName(item)}`);
     button.onclick = () => pickItem(item);
     return button;
   });

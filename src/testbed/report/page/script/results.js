@@ -307,7 +307,7 @@ const showFaults = () => {
       $('replay').scrollIntoView();
       seek(second * 1e6);
     });
-    button.setAttribute('aria-label', `Watch ${name} ${number}`);
+    button.setAttribute('aria-label', `Watch the ${name} of fault ${number}`);
     return button;
   };
   const millis = time => (time === null ? '\u2013' : `${formatNumber(Math.floor(time))} ms`);

@@ -136,16 +136,29 @@ const html = (tag, attributes = {}, ...children) =>
   fill(document.createElement(tag), attributes, children);
 
 /**
+ * Names a button by its visible text and then its tooltip, so that voice control can find it.
+ * @type {(button: Element) => void}
+ */
+const nameButton = button => {
+  const lines = [...button.querySelectorAll('text')].map(each => each.textContent).filter(Boolean);
+  const tooltip = button.querySelector('title')?.textContent;
+  button.setAttribute('aria-label', [lines.join(' '), tooltip].filter(Boolean).join(': '));
+};
+
+/**
  * Makes a shape a button, for the keyboard and screen readers too.
- * @type {(element: SVGElement, name: string, action: ((event: MouseEvent) => unknown) | null) =>
+ * @type {(element: SVGElement, tooltip: string, action: ((event: MouseEvent) => unknown) | null) =>
  *   SVGElement}
  */
-const makeButton = (element, name, action) => {
+const makeButton = (element, tooltip, action) => {
   element.setAttribute('role', 'button');
   element.setAttribute('tabindex', '0');
-  element.setAttribute('aria-label', name);
-  element.append(draw('title', {}, name));
+  element.append(draw('title', {}, tooltip));
   element.onclick = action;
+
+  // Without spaces, its lines of text would read as one word.
+  for (const part of element.children) part.after(' ');
+  nameButton(element);
   return element;
 };
 

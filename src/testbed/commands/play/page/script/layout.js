@@ -149,7 +149,7 @@ const addNode = node => {
  */
 const addButtons = (node, group) => {
   const transform = transformOf(node);
-  makeButton(group, `n${node}: ${clickAction()[0]}${node < 10 ? ` (key ${node})` : ''}`, () =>
+  makeButton(group, `${clickAction()[0]}${node < 10 ? ` (key ${node})` : ''}`, () =>
     giveValue(node),
   );
   /** @type {[string, string, () => unknown][]} */
