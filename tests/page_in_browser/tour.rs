@@ -1,6 +1,6 @@
 //! Checks that a story with captions waits for its reader, and survives their experiments.
 
-use crate::page::Page;
+use crate::page::{NARROW, Page};
 use crate::play::{close_session, open_session};
 use crate::processes::{quote, root};
 
@@ -142,6 +142,39 @@ fn a_change_ends_the_caption_until_it_is_undone() {
     page.finish();
 }
 
+/// Checks that nothing important is hidden after an action late in the tour, in any window.
+fn check_nothing_is_covered(page: &mut Page) {
+    page.eval(
+        "window.boxOf = selector => all(selector)[0].getBoundingClientRect();
+         window.isSeen = selector => {
+           const {x, y, width, height} = boxOf(selector);
+           return document.elementFromPoint(x + width / 2, y + height / 2)?.closest(selector) != null;
+         };
+         goTo(14000); giveValue(1)",
+    );
+
+    for size in [NARROW, [820, 600], [1024, 600], [1280, 720]] {
+        page.resize(size);
+        for is_presenting in [true, false] {
+            let window = format!("{size:?}, presenting: {is_presenting}");
+            page.eval(&format!("setPresenting({is_presenting}); drawn()"));
+            page.check(
+                &format!("{window}: Continue is in view"),
+                "scrollTo(0, 0); isSeen('#play')",
+            );
+            page.check(
+                &format!("{window}: the notice is clear of the cursor and of the past"),
+                "const [notice, cursor] = ['#discard', '#lanes .now'].map(boxOf);
+                 notice.left > cursor.right || notice.top > cursor.bottom",
+            );
+        }
+        page.check(
+            &format!("{size:?}: the list shows its newest event"),
+            "all('.events')[0].scrollIntoView(); isSeen('#log .now')",
+        );
+    }
+}
+
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn undo_returns_to_the_step_before_an_experiment() {
@@ -164,7 +197,9 @@ fn undo_returns_to_the_step_before_an_experiment() {
     page.click("restore");
     page.check("the notice takes back both actions", IS_RESTORED);
 
-    page.press("t");
+    check_nothing_is_covered(page);
+    page.eval("undo()");
+
     page.eval("giveValue(1).then(() => editor.focus())");
     page.press("Ctrl+z");
     page.check(
