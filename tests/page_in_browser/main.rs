@@ -12,6 +12,7 @@ mod findings;
 mod lecture;
 mod malformed;
 mod mechanisms;
+mod outages;
 mod page;
 mod picking;
 mod play;

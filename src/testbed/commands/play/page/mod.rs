@@ -26,8 +26,8 @@ const STYLE: &str = include_str!("page.css");
 /// The scripts share one scope. Each starts with a one-line description.
 const SCRIPT: &str = script!(
     "basics" "cursor" "recording" "sentences" "wording" "clients" "streams" "deadlines" "protocol"
-    "undo" "actions" "layout" "graph" "pills" "stream_rows" "table" "timeline" "outcome" "events"
-    "playback" "live" "why" "controls" "start"
+    "undo" "actions" "layout" "graph" "pills" "stream_rows" "table" "bands" "timeline" "outcome"
+    "events" "playback" "live" "why" "controls" "start"
 );
 
 /// The header button that hides everything but the headline, graph, streams and timeline.

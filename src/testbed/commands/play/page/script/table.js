@@ -11,6 +11,16 @@ const tableRow = (name, cells, result) =>
 /** @type {(at: number) => boolean} Whether what was sent then has had its time to spread. */
 const isOverdue = at => t - at > 3 * run.latency || (!DATA.isLive && isAtEnd());
 
+/**
+ * The result once every running node has something. While a node is down it is a count, because a
+ * time that leaves that node out would look like a speed-up.
+ * @type {(ifAllRun: string) => string}
+ */
+const describeReach = ifAllRun => {
+  const running = allNodes().filter(node => !isDown(node)).length;
+  return running < run.nodes ? `${running} of ${run.nodes}` : ifAllRun;
+};
+
 /** The sum of the increments that have been acknowledged so far. */
 const expectedSum = () =>
   run.requests
@@ -28,7 +38,7 @@ const sumRow = given => {
   const result =
     wrong < 0
       ? sums.includes(sum) && !sums.includes('?')
-        ? 'all'
+        ? describeReach('all')
         : ''
       : last && isOverdue(last.t)
         ? whyButton(`n${wrong}`)
@@ -84,7 +94,7 @@ const valueRows = given =>
       const item = kind === 'send' ? `0/${value}` : value;
       const result =
         has.includes(true) && !has.includes(false)
-          ? whyButton(item, `all, ${Math.round(last - at)} ms`)
+          ? whyButton(item, describeReach(`all, ${Math.round(last - at)} ms`))
           : isOverdue(at)
             ? whyButton(item)
             : '';

@@ -1,4 +1,4 @@
-// The timeline: the messages around the time on screen, with one lane for each node.
+// The timeline: the messages and faults around the time on screen, with one lane for each node.
 
 const MAX_LINES = 300;
 /** The width of the lanes' names, in pixels. */
@@ -27,9 +27,16 @@ const drawTimeline = () => {
   const y = node => 2 + gap * (Math.min(node, run.nodes) + 0.5);
   /** @type {(kind: string, d: string) => SVGElement} */
   const path = (kind, d) => draw('path', {class: kind, d});
-  const parts = lanes.map(node =>
-    path(isDown(node) ? 'lane down' : 'lane', `M${GUTTER} ${y(node)}H${right}`),
-  );
+  const parts = lanes.map(node => path('lane', `M${GUTTER} ${y(node)}H${right}`));
+
+  for (const node of allNodes())
+    for (const {kind, from, to} of findBands(node).filter(band => band.to >= start)) {
+      // Even a restart in the instant of the kill leaves a mark.
+      const length = Math.max(2, x(to) - x(from));
+      const height = kind === 'cut' ? 0 : gap * 0.7;
+      const top = `M${x(from)} ${y(node) - height / 2}h${length}`;
+      parts.push(path(`band ${kind}`, height ? `${top}v${height}h${-length}z` : top));
+    }
 
   const visible = run.messages
     .filter(each => isSent(each) && dueOf(each) >= start)
@@ -54,7 +61,7 @@ const drawTimeline = () => {
     if (at >= start) parts.push(draw('circle', {r: 4.5, cx: x(at), cy: y(node)}));
   parts.push(path('now', `M${x(t)} 0V${bottom}`));
 
-  // The names cover the messages that were sent before the window.
+  // The names cover whatever began before the window.
   parts.push(draw('rect', {width: GUTTER, height: bottom}));
   for (const node of lanes.filter((_, index) => index % Math.ceil(12 / gap) === 0))
     parts.push(draw('text', {y: y(node)}, nameOf(node).replace(/.*-/, '')));
