@@ -139,24 +139,33 @@ impl<'a> Spread<'a> {
 
     /// Whether the sender of `hop` held the value for the time that `shown` begins with.
     fn is_hold(&self, hop: &Delivery<'_>, shown: &str) -> bool {
-        let first = self
-            .deliveries
-            .iter()
-            .find(|it| it.dest == hop.src)
-            .unwrap();
+        let sender = Json::Int(hop.src[1..].parse().unwrap());
+        let last = |kinds: &[&str]| {
+            let own = self
+                .run
+                .events(kinds)
+                .filter(|it| list(it, "nodes").contains(&sender));
+            own.map(|it| int(it, "t"))
+                .filter(|at| *at <= hop.sent)
+                .max()
+        };
 
         // A node holds nothing back while it is down or paused.
-        let sender = Json::Int(hop.src[1..].parse().unwrap());
-        let since = self
-            .run
-            .events(&["start", "resume"])
-            .filter(|it| list(it, "nodes").contains(&sender) && int(it, "t") <= hop.sent)
-            .fold(first.at, |since, it| since.max(int(it, "t")));
+        let hold_after = |since: Option<i64>| {
+            let mut arrivals = self.deliveries.iter().filter(|it| it.dest == hop.src);
+            let first = arrivals.find(|it| Some(it.at) >= since)?;
+            Some(hop.sent - first.at.max(last(&["start", "resume"]).unwrap_or(0)))
+        };
+        // After a restart it may have forgotten the value, so the next arrival can be a first too.
+        let holds = [None, last(&["start"])].map(hold_after);
 
         // From 10 s on, a time is shown in tenths of a second.
         let shown = read_time(shown).unwrap();
         let rounding = if shown < 10_000_000 { ROUNDING } else { 50_000 };
-        (hop.sent - since - shown).abs() <= rounding
+        holds
+            .iter()
+            .flatten()
+            .any(|it| (it - shown).abs() <= rounding)
     }
 
     /// When messages were dropped: those with the value, or all of them.
