@@ -239,7 +239,7 @@ impl Visited {
                 break;
             }
             if path.len() > M::MAX_ROUNDS {
-                return Err("there is no final state".to_owned());
+                return Err("it never settles, so there is no final state".to_owned());
             }
         }
 
