@@ -459,8 +459,10 @@ fn a_correct_counters_trace_shows_the_drop_and_blames_no_read() {
             echo '{"src":"n1","dest":"n0","body":{"type":"total","sum":3}}' ;;
         *'"total"'*) echo '{"src":"n0","dest":"n2","body":{"type":"hello"}}'; continue ;;
         *) body='"type":"read_ok","value":3' ;;"#;
-    let story = "nodes 3\nlatency 0\n0 lose n0 n2\n0 add n1 3\n2000 end";
-    let traced = trace("counter-drop", story, Some(cases));
-    traced.assert(0, "hello (DROPPED");
-    traced.output.assert_lacks("sent no message");
+    for (fault, mention) in [("lose", "hello (DROPPED"), ("cut", "1 dropped message")] {
+        let story = format!("nodes 3\nlatency 0\n0 {fault} n0 n2\n0 add n1 3\n2000 end");
+        let traced = trace("counter-drop", &story, Some(cases));
+        traced.assert(0, mention);
+        traced.output.assert_lacks("sent no message");
+    }
 }
