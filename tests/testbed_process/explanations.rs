@@ -91,8 +91,9 @@ fn a_failure_quotes_a_log_in_any_language_unless_it_is_routine() {
 
 #[test]
 fn a_long_crash_log_is_bounded() {
-    let script = "read line; seq -f '%0180g' 30 >&2; exit 1";
+    let script = "read line; printf '%0180d\\n' $(seq 30) >&2; exit 1";
     let text = fail_with_script(&empty_dir("long-crash"), script, ECHO);
+    text.assert_contains("00000000");
 
     let height: usize = text.lines().map(|line| line.len().div_ceil(80)).sum();
     assert!(height <= 45, "too long:\n{text}");
