@@ -14,6 +14,8 @@ return all('#lanes .band').filter(band => band.getBBox().width > 1).map(band => 
   return `${lane.textContent} ${entry.innerText} ${timeAt(x)}-${timeAt(x + width)}`;
 }).sort().join(', ')";
 
+const BUTTONS: &str = "return all('[id^=cut-] text').map(each => each.textContent).join()";
+
 const RESULTS: &str = "return all('#values .result').map(each => each.textContent).join()";
 
 /// Runs a story whose lines are separated by semicolons. After each action, `reader` must return
@@ -70,6 +72,31 @@ fn check_partitions(page: &mut Page) {
     }
 }
 
+fn check_one_way_cuts(page: &mut Page) {
+    for cuts in ["cut n1 n0; 300 cut n1 n2", "cut n0 n1; 300 cut n2 n1"] {
+        let story = format!("nodes 3; 100 {cuts}; 2000 end");
+        let cases = [
+            ("goTo(200)", "cut,cut,cut"),
+            ("goTo(500)", "cut,heal,cut"),
+            ("toggleLinks(1).then(() => goTo(600))", "cut,cut,cut"),
+        ];
+        check_story(page, BUTTONS, &story, &cases);
+    }
+}
+
+/// The star's graph has no links between its leaves.
+fn check_hidden_links(page: &mut Page) {
+    for (story, bands) in [
+        ("nodes 5; 200 cut n3; 900 heal n0 n3", "n3 cut off 200-900"),
+        (
+            "nodes 3; 100 cut n1 n2; 200 cut n2 n0; 400 heal",
+            "n0 cut link 200-400, n2 cut link 200-400",
+        ),
+    ] {
+        check_story(page, BANDS, story, &[("goTo(1000)", bands)]);
+    }
+}
+
 fn check_table(page: &mut Page) {
     for (request, complete) in [("broadcast", "all, 200 ms"), ("add", "all")] {
         let story = format!("nodes 3; 0 {request} n1 11; 2000 kill n2; 3000 start n2");
@@ -92,7 +119,12 @@ fn the_timeline_and_the_table_show_each_outage() {
     let session = open_session(page, "");
     check_kills(page);
     check_partitions(page);
+    check_one_way_cuts(page);
     check_table(page);
+    close_session(page, session);
+
+    let session = open_session(page, "--bin star");
+    check_hidden_links(page);
     close_session(page, session);
     page.finish();
 }
