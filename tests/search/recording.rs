@@ -50,6 +50,11 @@ impl Recording {
         text(&self.results, "verdict") == "PASS"
     }
 
+    /// The screen's line with the PASS, if it has one.
+    pub fn pass_line(&self) -> Option<&str> {
+        self.screen.lines().find(|it| it.starts_with("PASS:"))
+    }
+
     pub fn problems(&self) -> impl Iterator<Item = &str> {
         list(&self.results, "problems")
             .iter()

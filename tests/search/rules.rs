@@ -26,6 +26,7 @@ pub fn check(dir: &Path, story: &Story) -> Checked {
     check_recovery(story, &run)?;
     check_files(story, &run)?;
     check_verdict(story, &run)?;
+    check_claim(story, &run)?;
     if story.write == "broadcast"
         && matches!(story.node, Node::Star | Node::Full)
         && let Some(claim) = find_false_claim(dir, &run)
@@ -160,6 +161,16 @@ fn check_verdict(story: &Story, run: &Recording) -> Checked {
     require(
         run.has_passed() || has_hang(run) || may_fail_checker,
         "a story that meets every condition passes",
+    )
+}
+
+fn check_claim(story: &Story, run: &Recording) -> Checked {
+    let writes = story.to_string().matches(story.write).count();
+    let is_partial = (find_acknowledged(story, run).count_ones() as usize) < writes;
+    require(
+        run.pass_line()
+            .is_none_or(|line| line.contains("acknowledged") == is_partial),
+        "a PASS speaks of all writes exactly if all were acknowledged",
     )
 }
 
