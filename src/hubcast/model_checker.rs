@@ -4,7 +4,7 @@
 //! - Safety: no state or step violates an invariant or panics.
 //! - Convergence: from every state, the system reaches a final state if no further faults occur.
 //!
-//! States with the same [fingerprint] are considered equal. A failed check panics with the shortest
+//! States with the same [fingerprint] are considered equal. A failed check comes with the shortest
 //! path to the offending state.
 
 use std::collections::hash_map::Entry;
@@ -87,7 +87,6 @@ struct Findings<S> {
     /// The states that no earlier depth has reached.
     next: Vec<Successor<S>>,
     converging: HashSet<u128>,
-    steps: u64,
     /// The first violation and the state that led to it.
     failure: Option<(u128, Violation)>,
 }
@@ -99,31 +98,45 @@ impl<S> Findings<S> {
     }
 }
 
+/// A failed check, and the shortest path to it.
+pub struct Counterexample<M: Model> {
+    pub violation: Violation,
+    /// Each step from the initial state, with the state that it leads to.
+    pub path: Vec<(M::Step, M::State)>,
+}
+
 /// Visits every reachable state, and returns how many there are.
 ///
 /// # Panics
 ///
 /// If a check fails.
 pub fn check_all_states<M: Model>(model: &M, initial: M::State) -> usize {
+    let states = search(model, &initial).unwrap_or_else(|Counterexample { violation, path }| {
+        let path = describe_path(model, initial, path);
+        panic!("{violation}\n{model:?}\n{path}")
+    });
+    println!("{states} states: {model:?}");
+    states
+}
+
+/// Like [`check_all_states`], but prints nothing, and returns a failed check as an error.
+pub fn search<M: Model>(model: &M, initial: &M::State) -> Result<usize, Counterexample<M>> {
     let mut visited = Visited::default();
-    let id = model.fingerprint(&initial);
+    let id = model.fingerprint(initial);
     visited.predecessors.insert(id, id);
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
 
     // The search is breadth-first, so the first path to a state is a shortest one. The frontier
     // holds the states at the current depth.
     let mut frontier = vec![(id, initial.clone())];
-    let mut steps = 0;
-    let mut depth = 0;
     while !frontier.is_empty() {
         let findings = visited.visit_in_parallel(model, &frontier, workers);
         frontier.clear();
         for part in findings {
             if let Some((state, violation)) = part.failure {
-                let path = visited.describe_path(model, initial, state);
-                panic!("{violation}\n{model:?}\n{path}");
+                let path = visited.replay_path(model, initial, state);
+                return Err(Counterexample { violation, path });
             }
-            steps += part.steps;
             visited.converging.extend(part.converging);
 
             // Several steps may have led to the same new state. Only the first counts.
@@ -134,12 +147,9 @@ pub fn check_all_states<M: Model>(model: &M, initial: M::State) -> usize {
                 }
             }
         }
-        depth += 1;
     }
 
-    let states = visited.predecessors.len();
-    println!("{states} states up to {depth} steps deep, {steps} steps between them: {model:?}");
-    states
+    Ok(visited.predecessors.len())
 }
 
 impl Visited {
@@ -167,7 +177,6 @@ impl Visited {
         let mut findings = Findings {
             next: Vec::new(),
             converging: HashSet::new(),
-            steps: 0,
             failure: None,
         };
 
@@ -201,7 +210,6 @@ impl Visited {
                 // The step leaves the bounds of the search.
                 Ok(None) => {}
                 Ok(Some(next)) => {
-                    findings.steps += 1;
                     let next_id = model.fingerprint(&next);
                     if !self.predecessors.contains_key(&next_id) {
                         findings.next.push(Successor {
@@ -261,33 +269,50 @@ impl Visited {
         path
     }
 
-    /// Describes the shortest path from the initial state to the one with this fingerprint, and the
-    /// fault-free rounds that follow.
-    fn describe_path<M: Model>(&self, model: &M, initial: M::State, id: u128) -> String {
+    /// The steps and states on the shortest path to the state with this fingerprint.
+    fn replay_path<M: Model>(
+        &self,
+        model: &M,
+        initial: &M::State,
+        id: u128,
+    ) -> Vec<(M::Step, M::State)> {
         // Only fingerprints were stored, so find each step again by trying them all.
-        let mut state = initial;
-        let mut text = format!("{state}\n");
+        let mut path = Vec::new();
         for id in self.path_to(id) {
-            let (step, next) = model
-                .steps(&state)
+            let state = path.last().map_or(initial, |(_, state)| state);
+            let found = model
+                .steps(state)
                 .into_iter()
-                .filter_map(|step| Some((step, model.after(&state, step).ok()??)))
+                .filter_map(|step| Some((step, model.after(state, step).ok()??)))
                 .find(|(_, next)| model.fingerprint(next) == id)
                 .expect("the model should be deterministic, so that a path can be replayed");
-            text += &format!("{step:?}\n{next}\n");
-            state = next;
+            path.push(found);
         }
-
-        text += "from here on without faults\n";
-        for _ in 0..SHOWN_ROUNDS {
-            let Ok(Some(next)) = catch(|| model.after_round(&state)) else {
-                break;
-            };
-            text += &format!("{next}\n");
-            state = next;
-        }
-        text
+        path
     }
+}
+
+/// Describes a path from `state`, and the fault-free rounds that follow.
+fn describe_path<M: Model>(
+    model: &M,
+    mut state: M::State,
+    path: Vec<(M::Step, M::State)>,
+) -> String {
+    let mut text = format!("{state}\n");
+    for (step, next) in path {
+        text += &format!("{step:?}\n{next}\n");
+        state = next;
+    }
+
+    text += "from here on without faults\n";
+    for _ in 0..SHOWN_ROUNDS {
+        let Ok(Some(next)) = catch(|| model.after_round(&state)) else {
+            break;
+        };
+        text += &format!("{next}\n");
+        state = next;
+    }
+    text
 }
 
 /// Turns a panic into a violation, so that the path to it is printed.
