@@ -54,6 +54,7 @@ pages! {
     "../docs/stories.md" => stories
     "../docs/playground.md" => playground
     "../docs/maelstrom.md" => maelstrom
+    "../docs/further-reading.md" => further_reading
     "../docs/options.md" => options
     "../docs/journals.md" => journals
     "../docs/replicated-log.md" => replicated_log

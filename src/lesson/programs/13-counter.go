@@ -71,7 +71,7 @@ func add(delta int) {
 	}
 }
 
-// total first writes something new, so that seq-kv cannot serve the read from an old state.
+// total first writes a value that its key has never held, so that the read cannot be stale.
 func total() int {
 	call(Body{"type": "write", "key": me, "value": number})
 	return read[int]("sum")
