@@ -4,7 +4,7 @@
 //!
 //! The search explores every history within the [`Bounds`], using real nodes in virtual time. Any
 //! message may be dropped, and a node may die before any of its turns. Exactly when it dies between
-//! two turns makes no difference.
+//! two turns makes no difference. A history may begin with a restart that leaves a node empty.
 //!
 //! A history ends when all live nodes hold the same items, because no fault can change that. If
 //! this takes longer than [`LIMIT`] after the last fault, the invariant is violated. The panic then
@@ -39,6 +39,8 @@ struct Bounds {
     slope: i64,
     /// Whether the links were measured before the first request.
     is_warm: bool,
+    /// The node that restarts without a journal, just before the first request.
+    restarted: Option<usize>,
     requests: &'static [Request],
     /// The number of messages that the network may drop.
     losses: usize,
@@ -150,8 +152,13 @@ impl Search {
             Fault::Loss(at, src, dest) => (millis(*at), format!("lose n{src} n{dest}")),
             Fault::Death(at, node) => (millis(*at) + 1, format!("kill n{node}")),
         });
+        let restart = self
+            .bounds
+            .restarted
+            .into_iter()
+            .flat_map(|node| ["kill", "start"].map(|verb| (0, format!("{verb} n{node}"))));
         // List a drop before the request that triggers the dropped message.
-        let mut steps: Vec<(u64, String)> = faults.chain(requests).collect();
+        let mut steps: Vec<(u64, String)> = restart.chain(faults).chain(requests).collect();
         steps.sort_by_key(|(at, _)| *at);
         steps.push((millis(cluster.now), "end".to_owned()));
         let Bounds {
@@ -174,7 +181,11 @@ fn check_all(bounds: Bounds) {
     } else {
         GossipCluster::new
     };
-    let cluster = create(bounds.nodes, bounds.hubs, bounds.slope);
+    let mut cluster = create(bounds.nodes, bounds.hubs, bounds.slope);
+    if let Some(node) = bounds.restarted {
+        cluster.restart(node);
+    }
+
     let start = cluster.now;
     let mut search = Search {
         bounds,
@@ -205,6 +216,7 @@ fn live_nodes_converge_despite_two_drops_and_a_dead_hub() {
                 hubs,
                 slope: 0,
                 is_warm,
+                restarted: None,
                 requests,
                 losses,
                 deaths: 1,
@@ -239,9 +251,34 @@ fn live_nodes_converge_despite_drops_and_deaths() {
                     hubs,
                     slope,
                     is_warm,
+                    restarted: None,
                     requests,
                     losses,
                     deaths,
+                    killable: nodes,
+                });
+            }
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_restarted_node_catches_up_despite_drops_and_a_death() {
+    // Without a request, the restarted node greets its neighbours after a second.
+    let around_greetings: [&[Request]; 2] = [&[], &[(1150, 1)]];
+    for (nodes, hubs, losses) in [(3, 1, 2), (4, 1, 2), (6, 2, 1)] {
+        for restarted in 0..=hubs {
+            for requests in REQUESTS.into_iter().chain(around_greetings) {
+                check_all(Bounds {
+                    nodes,
+                    hubs,
+                    slope: 0,
+                    is_warm: true,
+                    restarted: Some(restarted),
+                    requests,
+                    losses,
+                    deaths: 1,
                     killable: nodes,
                 });
             }
