@@ -16,6 +16,12 @@ use crate::test_random::Random;
 /// Enough for all the voters, and one node that is not a voter.
 pub const MACHINES: usize = MAX_VOTERS + 1;
 
+/// What [`Network::write`] stores, given this length.
+const VALUE: &str = "xxxx";
+
+/// How long a wait may last after the heal: twice the minute that finding a route can take.
+const PATIENCE_MS: u64 = 120_000;
+
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Failure {
     LostWrite,
@@ -43,7 +49,7 @@ pub struct Deployment {
     /// Whether a node has logged an error since all were stopped.
     pub has_error: bool,
     running: BTreeSet<usize>,
-    /// The number of each write's request. Its index is its value.
+    /// The number of each write's request. Its index is its key.
     writes: Vec<usize>,
     /// The writes that the operator has given up.
     pub abandoned: Range<usize>,
@@ -133,7 +139,8 @@ impl Deployment {
             network.cut(&left, &right);
         } else if random.chance(50) {
             let direction = |_| (random.below(MACHINES), random.below(MACHINES));
-            network.cuts.extend((0..18).map(direction));
+            let half_of_all = MACHINES * MACHINES / 2;
+            network.cuts.extend((0..half_of_all).map(direction));
         }
     }
 
@@ -159,16 +166,11 @@ impl Deployment {
     }
 
     fn write(&mut self) -> usize {
-        let value = self.writes.len();
-        let fields = match self.network.config.workload {
-            Name::Kafka => format!(r#""type":"send","key":"{value}","msg":"kept""#),
-            Name::LinKv => format!(r#""type":"write","key":{value},"value":"kept""#),
-            _ => format!(r#""type":"txn","txn":[["append",{value},"kept"]]"#),
-        };
-
         let node = *self.random.pick(&Vec::from_iter(&self.running));
-        self.writes.push(self.network.request(node, &fields));
-        self.writes[value]
+        let key = self.writes.len();
+        let number = self.network.write(node, key, VALUE.len());
+        self.writes.push(number);
+        number
     }
 
     pub fn count_writes(&self) -> usize {
@@ -191,7 +193,7 @@ impl Deployment {
     /// Watches the logs until a condition holds.
     pub fn wait(&mut self, what: &'static str, is_done: impl Fn(&mut Self) -> bool) -> Outcome {
         let heal_at = self.network.now + ms(self.random.pick(&[500, 6000, 15_000]));
-        while self.network.now < heal_at + ms(120_000) {
+        while self.network.now < heal_at + ms(PATIENCE_MS) {
             self.read_logs();
             if is_done(self) {
                 return Ok(());
@@ -218,19 +220,19 @@ impl Deployment {
 
     /// Checks that a node returns every acknowledged write, except for the abandoned ones.
     pub fn check_reads(&mut self, node: usize) -> Outcome {
-        for (value, &write) in self.writes.iter().enumerate() {
+        for (key, &write) in self.writes.iter().enumerate() {
             if !self.network.is_acknowledged(write) {
                 continue;
             }
 
             let fields = match self.network.config.workload {
-                Name::Kafka => format!(r#""type":"poll","offsets":{{"{value}":0}}"#),
-                Name::LinKv => format!(r#""type":"read","key":{value}"#),
-                _ => format!(r#""type":"txn","txn":[["r",{value},null]]"#),
+                Name::Kafka => format!(r#""type":"poll","offsets":{{"{key}":0}}"#),
+                Name::LinKv => format!(r#""type":"read","key":{key}"#),
+                _ => format!(r#""type":"txn","txn":[["r",{key},null]]"#),
             };
             let number = self.network.request(node, &fields);
-            let is_present = await_reply(&mut self.network, number).contains("kept");
-            match (is_present, self.abandoned.contains(&value)) {
+            let is_present = await_reply(&mut self.network, number).contains(VALUE);
+            match (is_present, self.abandoned.contains(&key)) {
                 (false, false) => return Err(Failure::LostWrite),
                 (true, true) => return Err(Failure::RevivedWrite),
                 _ => {}
