@@ -53,6 +53,12 @@ fn parse_times(schedstat: &str) -> Option<ThreadTimes> {
     Some(ThreadTimes { ran, waited })
 }
 
+/// Whether the OS says how long a thread waits for a CPU. macOS and gVisor do not, and a Linux that
+/// keeps no such statistics may show only zeros.
+pub(super) fn reports_waits() -> bool {
+    std::fs::read_to_string("/proc/self/schedstat").is_ok_and(|text| text.trim() != "0 0 0")
+}
+
 /// Reads a thread's `schedstat` file.
 pub(super) fn read_times(path: &str) -> Option<ThreadTimes> {
     reread_times(&File::open(path).ok()?)

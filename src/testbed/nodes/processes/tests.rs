@@ -3,6 +3,8 @@
 use std::fs;
 
 use super::*;
+use crate::nodes::poll;
+use crate::nodes::stalls::{SUSPENSION, suspended_time};
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 
@@ -42,6 +44,33 @@ fn nodes_that_flood_sleep_or_are_paused_hold_up_no_other() {
 
         nodes.resume(2).unwrap();
         assert!(next_line(nodes, 2).unwrap() == long);
+    });
+}
+
+#[test]
+fn stdin_is_refilled_even_if_the_kernel_adds_to_the_events() {
+    const POLLERR_AND_POLLHUP: i16 = 0x18;
+    with_nodes(&["cat"], |nodes| {
+        let node = &mut nodes.nodes[0];
+        node.input.queued.extend(b"the rest\n");
+
+        let events = poll::POLLOUT | POLLERR_AND_POLLHUP;
+        let entry = poll::entry(node.input.pipe.as_ref(), events);
+        nodes.router.serve_pipe(&entry, 0, node);
+        assert!(node.input.queued.is_empty());
+    });
+}
+
+#[test]
+fn without_scheduler_statistics_a_late_event_loop_is_a_stall() {
+    with_nodes(&["echo; cat"], |nodes| {
+        let reports_waits = false;
+        nodes.watch = Watch::start(nodes.router.began, 0, reports_waits);
+        next_line(nodes, 0).unwrap();
+
+        // The sampling thread stays on time.
+        thread::sleep(2 * SUSPENSION);
+        assert!(suspended_time(&nodes.stalls()) >= 2 * SUSPENSION);
     });
 }
 
