@@ -25,7 +25,8 @@ fn a_small_run_passes_and_writes_its_files() {
 
 /// Runs `efficient` on five nodes, and returns the messages between them per broadcast.
 fn messages_per_value(name: &str, args: &str) -> f64 {
-    let args = format!("efficient --node-count 5 {SHORT} {args}");
+    // Batches must fill even if the machine pauses, or makes the clients wait.
+    let args = format!("efficient --node-count 5 {SHORT} --time-limit 3 --concurrency 8n {args}");
     run(0, name, &args).stdout.assert_contains("\nPASS: ");
     let results = read(&format!("{name}/target/runs/efficient/results.json"));
     let results = Json::parse(results.as_bytes()).unwrap();
