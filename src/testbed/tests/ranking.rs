@@ -25,7 +25,7 @@ use crate::report::store::index;
 use crate::report::summary::Layout;
 use crate::run::options::{Job, Options};
 use crate::run::result::Outcome::{self, Fail, Inconclusive, Pass};
-use crate::run::result::{Counts, Finding, KindCounts, RunResult, Timeout};
+use crate::run::result::{Counts, Delays, Finding, KindCounts, Ranking, RunResult, Timeout};
 use crate::test_text::Text;
 use crate::torture::stories::for_workload;
 use crate::workloads::FindingKind::{self, *};
@@ -291,6 +291,47 @@ fn every_command_gives_each_finding_the_same_verdict() {
             }
         }
     });
+}
+
+/// Ranks findings of these kinds, given what the stalls explain.
+fn rank(kinds: &[FindingKind], [replies, final_replies, data]: [bool; 3]) -> Ranking {
+    let delays = Delays {
+        replies,
+        final_replies,
+        data,
+    };
+    let findings = kinds.iter().map(|&kind| Finding::new(kind, "a problem"));
+    Ranking::new(findings.collect(), &delays)
+}
+
+#[test]
+fn each_kind_of_absence_needs_its_own_excuse() {
+    let kinds = [NoReply, NoFinalReply, MissingData];
+    for excused in kinds {
+        for kind in kinds {
+            let outcome = rank(&[kind], kinds.map(|it| it == excused)).outcome();
+            let expected = if kind == excused { Inconclusive } else { Fail };
+            assert_eq!(outcome, expected, "{kind:?}, with {excused:?} excused");
+        }
+    }
+}
+
+#[test]
+fn stalls_excuse_no_loss_beside_a_bug_that_loses_data() {
+    for (bug, expected) in [
+        (Crash, Fail),
+        (NoReplication, Fail),
+        (WrongReply, Inconclusive),
+    ] {
+        let loss = &rank(&[bug, MissingData], [true; 3]).findings[1];
+        assert_eq!(loss.outcome, expected, "beside {bug:?}");
+    }
+}
+
+#[test]
+fn a_missed_limit_gets_no_repeat_beside_a_wrong_reply() {
+    assert!(rank(&[HighLatency, TooManyMessages], [false; 3]).may_be_repeated());
+    assert!(!rank(&[HighLatency, WrongReply], [false; 3]).may_be_repeated());
 }
 
 #[test]
