@@ -66,7 +66,7 @@ pub enum Route {
     /// Only to the node with this index, immediately. An undeliverable item is dropped.
     To(usize),
     /// From a hub to all nodes below it: immediately along the path to the node with this index,
-    /// and with the next batch elsewhere.
+    /// and with the next batch elsewhere. It also crosses every open backup link.
     Down(usize),
     /// Nowhere: the item is only written to this node's journal.
     Journal,

@@ -197,3 +197,38 @@ fn a_probe_from_the_roots_group_is_a_way_out() {
     let mut cluster = broadcast_with_cuts(&GossipCluster::warm(6, 2, 0), &cuts, 3);
     assert!(spreads(&mut cluster, 3, LIMIT, |_, _| ()));
 }
+
+/// A leaf hears everyone but reaches only some nodes, so it opens backup links. Then the root sends
+/// a log's entry down, which one leaf misses, and dies.
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn an_entry_outlives_the_root_whichever_nodes_a_leaf_reaches() {
+    const NODES: usize = 6;
+    for (leaf, bits) in (1..NODES).flat_map(|leaf| (0..1 << NODES).map(move |bits| (leaf, bits))) {
+        let unreached = Vec::from_iter((0..NODES).filter(|node| bits >> node & 1 == 1));
+        if unreached.contains(&leaf) {
+            continue;
+        }
+
+        let mut start = GossipCluster::warm(NODES, 1, 0);
+        unreached
+            .iter()
+            .for_each(|&node| start.cut_one_way(leaf, node));
+        start.broadcast(leaf, 10);
+        start.run(Duration::from_secs(4));
+        start.route = Route::Down(0);
+
+        for missed in 1..NODES {
+            let mut cluster = start.clone();
+            cluster.cut_one_way(0, missed);
+            cluster.broadcast(0, ITEM);
+            cluster.run(Duration::from_secs(1));
+
+            cluster.kill(0);
+            cluster.cut(&[]);
+            cluster.run(LONG_LIMIT);
+            let case = format!("n{leaf} did not reach {unreached:?}, and n{missed} missed it");
+            assert!(has_spread(&cluster, leaf), "{case}");
+        }
+    }
+}
