@@ -310,6 +310,30 @@ fn a_poll_must_not_skip_the_entry_after_the_previous_poll() {
 }
 
 #[test]
+fn an_unsorted_poll_skips_only_what_it_leaves_out() {
+    for (offsets, skips) in [
+        (&[0, 2, 1][..], 0),
+        (&[2, 1, 0], 0),
+        (&[1, 0, 2], 0),
+        (&[2, 1], 1),
+        (&[1, 2], 1),
+    ] {
+        let mut log = acknowledged(4);
+        let entries = Vec::from_iter(offsets.iter().map(|&offset| THREE[offset]));
+        poll(&mut log, 100, "n1", 0, &entries);
+        poll(&mut log, 110, "n1", 3, &[(3, 13)]);
+
+        let text = problems(&log).join("\n");
+        assert!(!text.is_empty(), "{offsets:?} should fail");
+        assert_eq!(
+            text.matches("skipped").count(),
+            skips,
+            "{offsets:?}: {text}"
+        );
+    }
+}
+
+#[test]
 fn sends_from_one_client_must_get_increasing_offsets() {
     let mut log = acknowledged(2);
     for (message, offset) in [(12, 3), (13, 2)] {
