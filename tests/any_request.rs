@@ -56,7 +56,10 @@ const IGNORED: &[&[u8]] = &[
 
 /// Returns what `node` writes for `input`. It must exit successfully.
 fn run(node: &[&str], input: &[u8]) -> String {
-    let mut command = Command::new(node[0]);
+    let mut command = match node[0] {
+        "python3" => Command::new(processes::find_python()),
+        program => Command::new(program),
+    };
     command.args(&node[1..]);
 
     let exited = processes::run_with_input(command, input);
@@ -233,12 +236,14 @@ fn the_python_star_agrees_with_the_rust_star() {
 }
 
 #[test]
-fn the_star_prints_what_the_reference_shows() {
-    let page = include_str!("../src/docs/star.md");
-    let (_, rest) = page.split_once("target/star <<'EOF'\n").unwrap();
-    let (input, rest) = rest.split_once("EOF\n").unwrap();
-    let (_, rest) = rest.split_once("```json\n").unwrap();
-    let (output, _) = rest.split_once("```").unwrap();
+fn the_star_prints_what_the_readme_and_the_reference_show() {
+    for path in ["README.md", "src/docs/star.md"] {
+        let page = std::fs::read_to_string(processes::root().join(path)).unwrap();
+        let (_, rest) = page.split_once("target/star <<'EOF'\n").unwrap();
+        let (input, rest) = rest.split_once("EOF\n").unwrap();
+        let (_, rest) = rest.split_once("```json\n").unwrap();
+        let (output, _) = rest.split_once("```").unwrap();
 
-    assert_eq!(run(STAR, input.as_bytes()), output);
+        assert_eq!(run(STAR, input.as_bytes()), output, "update {path}");
+    }
 }
