@@ -51,7 +51,10 @@ fn check_centre(page: &mut Page, hub: Option<usize>) {
 /// Writes a copy of the Python program at `path` with one replacement, and returns its quoted path.
 pub fn edit(name: &str, path: &str, from: &str, to: &str) -> String {
     let source = fs::read_to_string(root().join(path)).unwrap();
-    assert!(source.contains(from), "{path} should contain {from}");
+    assert!(
+        source.contains(from),
+        "update this quote of {path} in tests/page_in_browser/: {from}"
+    );
     let program = format!("{DIR}/{name}.py");
     fs::write(&program, source.replace(from, to)).unwrap();
     fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();

@@ -10,7 +10,8 @@ const SENT: &str = "let count = values.len();";
 fn find_panic() -> ((&'static str, &'static str), String) {
     let drain = "drain(..ack - self.acked)";
     let mut lines = include_str!("../../src/star/link.rs").lines();
-    let line = 1 + lines.position(|it| it.contains(drain)).unwrap();
+    let index = lines.position(|it| it.contains(drain));
+    let line = 1 + index.expect("this test quotes link.rs; update it");
     ((drain, "drain(..ack + 9)"), format!("link.rs:{line}"))
 }
 
