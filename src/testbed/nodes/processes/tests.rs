@@ -70,7 +70,7 @@ fn without_scheduler_statistics_a_late_event_loop_is_a_stall() {
 
         // The sampling thread stays on time.
         thread::sleep(2 * SUSPENSION);
-        assert!(suspended_time(&nodes.stalls()) >= 2 * SUSPENSION);
+        assert!(suspended_time(&nodes.stalls()) >= SUSPENSION);
     });
 }
 

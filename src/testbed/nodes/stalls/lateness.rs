@@ -1,9 +1,13 @@
 //! Finds the event loop's [stalls](super) where the OS reports no waits for a CPU.
 //!
 //! The loop can stall while the sampling thread is on time. So it checks in before and after each
-//! poll, and any time beyond the poll's timeout is a stall. That includes a long piece of its own
-//! work, which holds up the messages just as much. Waiting for a slow node makes it no later.
+//! poll, and any time beyond the poll's timeout and its own CPU time is a stall. Neither waiting for
+//! a slow node nor working through a node's huge messages makes it late.
+//!
+//! This module needs `unsafe` code, because std has no clock for CPU time.
+#![allow(unsafe_code)]
 
+use std::ffi::{c_int, c_long};
 use std::time::Duration;
 
 use super::{MARGIN, Stall};
@@ -13,18 +17,24 @@ use hubcast::time::Instant;
 pub struct Lateness {
     /// When the loop should check in next; `None` until it has begun.
     due: Option<Instant>,
+    /// Its CPU time when it last checked in.
+    cpu_time: Duration,
     stalls: Vec<Stall>,
 }
 
 impl Lateness {
-    /// Notes that the loop is running `now`, and that it may then `wait` for this long.
-    pub fn check_in(&mut self, now: Instant, wait: Duration) {
-        let time = now - self.due.unwrap_or(now);
+    /// Notes that the loop is running `now`, has used `cpu_time` in all, and may then `wait` for
+    /// this long.
+    pub fn check_in(&mut self, now: Instant, cpu_time: Duration, wait: Duration) {
+        let work = cpu_time.saturating_sub(self.cpu_time);
+        let time = now - (self.due.unwrap_or(now) + work);
         if time > MARGIN {
             let (node, end) = (None, now);
             self.stalls.push(Stall { node, end, time });
         }
+
         self.due = Some(now + wait);
+        self.cpu_time = cpu_time;
     }
 
     /// Adds the loop's stalls to the sampling thread's. Both threads see a stop of the whole
@@ -46,6 +56,24 @@ impl Lateness {
     }
 }
 
+/// The CPU time that the calling thread has used; zero if the OS does not say.
+pub fn thread_cpu_time() -> Duration {
+    unsafe extern "C" {
+        fn clock_gettime(clock: c_int, time: &mut [c_long; 2]) -> c_int;
+    }
+
+    // CLOCK_THREAD_CPUTIME_ID.
+    let clock = match std::env::consts::OS {
+        "linux" => 3,
+        "macos" => 16,
+        _ => return Duration::ZERO,
+    };
+    let mut time = [0; 2];
+    // SAFETY: `time` is laid out as C's `struct timespec`. A failed call leaves it unchanged.
+    unsafe { clock_gettime(clock, &mut time) };
+    Duration::new(time[0] as u64, time[1] as u32)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -64,7 +92,11 @@ mod tests {
     fn check_in_at(times: &[u64]) -> Lateness {
         let mut lateness = Lateness::default();
         for &now in times {
-            lateness.check_in(Instant::from_millis(now), Duration::from_millis(50));
+            lateness.check_in(
+                Instant::from_millis(now),
+                Duration::ZERO,
+                Duration::from_millis(50),
+            );
         }
         lateness
     }
@@ -73,6 +105,22 @@ mod tests {
     fn only_the_time_beyond_a_wait_is_a_stall() {
         let found = check_in_at(&[900, 940, 1000, 1400, 1450, 3500]).merge_with(Vec::new());
         assert_eq!(found, stalls(&[(1400, 350), (3500, 2000)]));
+    }
+
+    #[test]
+    fn the_loops_own_work_is_no_stall() {
+        let mut lateness = Lateness::default();
+        for (now, cpu_time) in [(100, 70), (1000, 970), (2000, 1670)] {
+            let cpu_time = Duration::from_millis(cpu_time);
+            lateness.check_in(Instant::from_millis(now), cpu_time, Duration::ZERO);
+        }
+        assert_eq!(lateness.merge_with(Vec::new()), stalls(&[(2000, 300)]));
+    }
+
+    #[test]
+    fn work_takes_cpu_time() {
+        let before = thread_cpu_time();
+        assert!((0..10_000_000).any(|_| thread_cpu_time() > before));
     }
 
     #[test]
