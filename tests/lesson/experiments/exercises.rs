@@ -188,7 +188,7 @@ fn a_sleepless_star_gets_no_pass_and_logs_only_its_replay() {
     let (_, reason) = story.split_once(" say ").expect(&story);
     assert!(
         reason.contains("n0 ") && reason.contains(" 34690 "),
-        "{story}"
+        "if the star's timers have changed, update this test:\n{story}"
     );
     assert!(
         traced.contains("awake") && !traced.contains("PASS"),
