@@ -11,7 +11,7 @@ use super::procfs::{list_processes, list_thread_states};
 use crate::support::words::plural;
 
 /// The unit of CPU time in `/proc/PID/stat`: Linux's `USER_HZ` is 100.
-const TICK: Duration = Duration::from_millis(10);
+pub(super) const TICK: Duration = Duration::from_millis(10);
 
 /// A node counts as runnable if it is so in this many checks, [`CHECK_INTERVAL`] apart.
 const CHECKS: usize = 5;

@@ -11,6 +11,7 @@ use std::ffi::{c_int, c_long};
 use std::time::Duration;
 
 use super::{MARGIN, Stall};
+use crate::nodes::cpu::TICK;
 use hubcast::time::Instant;
 
 #[derive(Debug, Default)]
@@ -56,7 +57,7 @@ impl Lateness {
     }
 }
 
-/// The CPU time that the calling thread has used; zero if the OS does not say.
+/// The CPU time that the calling thread has used; zero if the OS does not measure it.
 pub fn thread_cpu_time() -> Duration {
     unsafe extern "C" {
         fn clock_gettime(clock: c_int, time: &mut [c_long; 2]) -> c_int;
@@ -71,7 +72,11 @@ pub fn thread_cpu_time() -> Duration {
     let mut time = [0; 2];
     // SAFETY: `time` is laid out as C's `struct timespec`. A failed call leaves it unchanged.
     unsafe { clock_gettime(clock, &mut time) };
-    Duration::new(time[0] as u64, time[1] as u32)
+    let time = Duration::new(time[0] as u64, time[1] as u32);
+
+    // gVisor only counts ticks, including those in which its host kept the thread waiting.
+    let is_in_ticks = time.as_nanos().is_multiple_of(TICK.as_nanos());
+    if is_in_ticks { Duration::ZERO } else { time }
 }
 
 #[cfg(test)]
@@ -120,6 +125,9 @@ mod tests {
     #[test]
     fn work_takes_cpu_time() {
         let before = thread_cpu_time();
+        if before.is_zero() && !crate::nodes::procfs::reports_waits() {
+            return crate::test_skip::skip_unsupported("this system only estimates CPU time");
+        }
         assert!((0..10_000_000).any(|_| thread_cpu_time() > before));
     }
 
