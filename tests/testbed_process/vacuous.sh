@@ -18,7 +18,7 @@ handle_broadcast() {
     seen=$((seen + 1))
     if [ "$flaw" = rejects-broadcasts ] && [ $((seen % 3)) = 0 ]; then
         reply=$refusal
-    elif [ "$flaw" = accepts-one ] && [ $seen -gt 1 ]; then
+    elif [ "$flaw" = accepts-one ] && [ "$node_id:$seen" != n0:1 ]; then
         reply=$refusal
     else
         field message
