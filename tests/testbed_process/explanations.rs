@@ -142,7 +142,9 @@ fn a_huge_reply_cannot_flood_the_screen() {
     ] {
         let body = fields.replace("HUGE", &"word ".repeat(1000));
         let node = write_node("huge", &shell_node(&format!("*) body='{body}' ;;")));
-        let args = format!("test -w {workload} --node-count 1 --time-limit 1 --bin {node}");
+        // With two clients, the node repeats its id however slow it is.
+        let load = "--node-count 1 --concurrency 2n --time-limit 1";
+        let args = format!("test -w {workload} {load} --bin {node}");
         let stdout = run_command(1, testbed(&empty_dir("huge"), &args)).stdout;
         text::assert_verdict_in_view(&stdout, 50);
     }

@@ -18,7 +18,8 @@ fn silent_nodes_without_a_topology_are_told_where_their_peers_are() {
     fs::write(&story, "nodes 2\nexpect all\n0 add n1 1\n1000 end\n").unwrap();
 
     for args in [
-        "test -w g-counter --node-count 2 --rate 20 --time-limit 1 --quiet 0",
+        // With this seed, the first request is an add. A slow node may get no other.
+        "test -w g-counter --node-count 2 --rate 20 --time-limit 1 --quiet 0 --seed 2",
         &format!("trace {}", quote(story)),
     ] {
         run_node(1, "silent-counter", counter, args).assert_contains("node_ids");

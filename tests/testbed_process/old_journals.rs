@@ -7,8 +7,9 @@ const WARNING: &str = "d holds journals from an earlier run";
 #[test]
 fn warns_about_old_journals_before_a_run_and_after_a_failure() {
     let dir = empty_dir("old-journals");
+    // With this seed, the first request is an add. A slow node may get no other.
     let args = "test -w g-counter --node-count 1 --time-limit 1 --rate 30 --quiet 1 --test-count 2 \
-                -- --data-dir=d";
+                --seed 2 -- --data-dir=d";
     let stdout = output(testbed(&dir, args)).stdout;
     stdout.assert_contains("run 2 of 2");
     let (first, second) = stdout.split_once("run 2 of 2").unwrap();

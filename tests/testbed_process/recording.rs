@@ -17,7 +17,9 @@ done
 fn stop_reading(name: &str, bug: &str) -> (String, String) {
     let dir = empty_dir(name);
     write_program(&dir.join("node"), &NODE.replace("BUG", bug));
-    let args = "test -w g-set --node-count 1 --time-limit 1 --rate 20 --quiet 0 --bin ./node";
+    // With this seed, the first request is an add. A slow node may get no other.
+    let args =
+        "test -w g-set --node-count 1 --time-limit 1 --rate 20 --quiet 0 --seed 2 --bin ./node";
     run_command(1, testbed(&dir, args));
     let messages = read(&format!("{name}/target/runs/test-g-set/messages.jsonl"));
     let event = messages.lines().find(|line| line.contains("stop-reading"));
