@@ -334,6 +334,16 @@ fn an_unsorted_poll_skips_only_what_it_leaves_out() {
 }
 
 #[test]
+fn each_jump_over_a_misplaced_message_is_counted() {
+    let mut log = acknowledged(4);
+    poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 12), (1, 11)]);
+    poll(&mut log, 110, "n1", 0, &[(0, 10), (3, 13), (1, 11)]);
+
+    let text = problems(&log).join("\n");
+    assert_eq!(text.matches("out of order").count(), 2, "{text}");
+}
+
+#[test]
 fn sends_from_one_client_must_get_increasing_offsets() {
     let mut log = acknowledged(2);
     for (message, offset) in [(12, 3), (13, 2)] {
