@@ -67,7 +67,7 @@ impl ExplainedRun {
             [check] if check.metric == Metric::Target => {
                 let remark = match check.outcome {
                     Outcome::Pass => "met",
-                    Outcome::Inconclusive => "missed, but only while the machine stalled",
+                    Outcome::Inconclusive => "missed, but only after the machine stalled",
                     Outcome::Fail => "missed",
                 };
                 let mut rows = vec![target_row(remark.into())];
@@ -106,7 +106,7 @@ fn check_row(check: &Check) -> TargetRow {
         figure: format!("{} ms", check.measured),
         remark: match check.outcome {
             Outcome::Pass => format!("within its limit of {limit} ms"),
-            Outcome::Inconclusive => format!("over {limit} ms only while the machine stalled"),
+            Outcome::Inconclusive => format!("over {limit} ms only after the machine stalled"),
             Outcome::Fail => format!("over its limit of {limit} ms"),
         },
     }

@@ -3,6 +3,10 @@
 //! Each value's latency is reduced by the stalls that it met while it spread. Even a brief stall can
 //! also make a value miss its batch, or wait for a retransmission. That happens to a few values and
 //! not to half of them, so the maximum is allowed one such recovery, and the median none.
+//!
+//! hubcast also estimates its round trips. If a stall takes that estimate beyond the latency target,
+//! the hub batches for up to the whole target, until later samples outweigh the bad one. The fewer
+//! the values, the longer that takes, so the maximum allows for it from then on.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -10,7 +14,7 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use crate::nodes::stalls::{MAX_STALLS_MET, Stall};
-use crate::run::options::Options;
+use crate::run::options::{LatencyTarget, Options};
 use crate::workloads::{StableItem, quantile};
 
 /// How long a recovery takes, unless the latency target is longer. A value that misses its batch
@@ -31,16 +35,38 @@ pub struct StallEffect {
     /// The most time that one value can have lost, not counting a recovery.
     max_delay: Duration,
     recovery: Duration,
+    long_batches: Option<LongBatches>,
+}
+
+/// The lasting effect of a stall that hubcast can take for a slow network.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct LongBatches {
+    since: Instant,
+    /// How much longer than usual a value may wait.
+    delay: Duration,
+}
+
+impl LongBatches {
+    fn find(target: LatencyTarget, periods: &[Stall], load_start: Instant) -> Option<LongBatches> {
+        let mut in_load = periods.iter().filter(|it| it.end > load_start);
+        // The hub expects a round trip plus two deviations, and a stall can add to all three.
+        let stall = in_load.find(|it| target.network + 3 * it.time >= target.within)?;
+        Some(LongBatches {
+            since: stall.end,
+            delay: target.network,
+        })
+    }
 }
 
 impl StallEffect {
-    pub fn new(options: &Options, stalls: &[Stall]) -> StallEffect {
+    pub fn new(options: &Options, stalls: &[Stall], load_start: Instant) -> StallEffect {
         let longest = stalls.iter().map(|stall| stall.time).max();
-        let target = options.latency_target().map(|target| target.within);
+        let (target, periods) = (options.latency_target(), merge(stalls));
         StallEffect {
-            periods: merge(stalls),
             max_delay: longest.unwrap_or_default() * MAX_STALLS_MET,
-            recovery: target.unwrap_or_default().max(MIN_RECOVERY),
+            recovery: target.map_or(MIN_RECOVERY, |it| it.within.max(MIN_RECOVERY)),
+            long_batches: target.and_then(|it| LongBatches::find(it, &periods, load_start)),
+            periods,
         }
     }
 
@@ -76,6 +102,8 @@ impl StallEffect {
         let best_case = |value: &StableItem| {
             if self.is_affected(value) {
                 self.subtract_stalls(value).saturating_sub(self.recovery)
+            } else if let Some(batches) = self.long_batches.filter(|it| it.since <= value.known) {
+                value.latency.saturating_sub(batches.delay)
             } else {
                 value.latency
             }
