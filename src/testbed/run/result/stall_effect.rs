@@ -42,8 +42,7 @@ pub struct StallEffect {
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct LongBatches {
     since: Instant,
-    /// How much longer than usual a value may wait.
-    delay: Duration,
+    target: LatencyTarget,
 }
 
 impl LongBatches {
@@ -51,10 +50,15 @@ impl LongBatches {
         let mut in_load = periods.iter().filter(|it| it.end > load_start);
         // The hub expects a round trip plus two deviations, and a stall can add to all three.
         let stall = in_load.find(|it| target.network + 3 * it.time >= target.within)?;
-        Some(LongBatches {
-            since: stall.end,
-            delay: target.network,
-        })
+        let since = stall.end;
+        Some(LongBatches { since, target })
+    }
+
+    /// A `latency` with the usual batches. Those leave time for the network, but use up the rest of
+    /// the target.
+    fn subtract_from(self, latency: Duration) -> Duration {
+        let excess = latency.saturating_sub(self.target.within);
+        latency - excess.min(self.target.network)
     }
 }
 
@@ -103,7 +107,7 @@ impl StallEffect {
             if self.is_affected(value) {
                 self.subtract_stalls(value).saturating_sub(self.recovery)
             } else if let Some(batches) = self.long_batches.filter(|it| it.since <= value.known) {
-                value.latency.saturating_sub(batches.delay)
+                batches.subtract_from(value.latency)
             } else {
                 value.latency
             }
