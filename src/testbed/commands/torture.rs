@@ -20,6 +20,7 @@ use crate::nodes::program::Program;
 use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
 use crate::support::terminal::{self, Style};
+use crate::support::words::plural;
 use crate::torture::plan::{Plan, shrink};
 use crate::torture::run::run_and_catch_panics;
 use crate::torture::statistics::Statistics;
@@ -175,9 +176,11 @@ fn run_random_plans(test: &Torture) -> bool {
 
     let seconds = started.elapsed().as_secs_f64();
     let label = terminal::paint(Style::Pass, "PASS:");
+    let runs = plural(results.passed as usize, "run");
+    let cpus = plural(workers, "CPU");
     terminal::print(&format!(
-        "{}\n{label} {} runs in {seconds:.1} s on {workers} CPUs, starting at seed {}\n",
-        results.total, results.passed, test.seed
+        "{}\n{label} {runs} in {seconds:.1} s on {cpus}, starting at seed {}\n",
+        results.total, test.seed
     ));
     true
 }
