@@ -158,6 +158,15 @@ impl RoundTrip {
         self.smoothed + self.reordering_window()
     }
 
+    /// A time that few round trips stay under; zero while the first few samples dominate. A stall
+    /// does not raise it, because it adds more to the variation than to the smoothed round trip.
+    pub(crate) fn floor(&self) -> Duration {
+        if self.samples < SMOOTHED_SAMPLES {
+            return Duration::ZERO;
+        }
+        self.smoothed.saturating_sub(self.variation())
+    }
+
     /// Whether a valid sample has been taken.
     pub fn is_measured(&self) -> bool {
         self.samples > 0

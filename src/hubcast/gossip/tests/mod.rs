@@ -9,6 +9,7 @@
 //! | `long_faults` | how soon a new route is used once the probes have become rare |
 //! | `model` | every choice of dropped messages, and every moment at which a hub dies |
 //! | `splits` | what a clean split or a flapping hub costs under load |
+//! | `stalls` | telling a few slow round trips from a slow network |
 //! | `watch` | who watches a node, and for how long |
 
 mod cluster;
@@ -18,6 +19,7 @@ mod jitter;
 mod long_faults;
 mod model;
 mod splits;
+mod stalls;
 mod watch;
 
 use std::collections::BTreeSet;

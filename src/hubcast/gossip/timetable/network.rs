@@ -18,6 +18,8 @@ pub struct Network {
     pub(super) smoothed: Duration,
     /// The same, for the average neighbour.
     typical: Duration,
+    /// The highest [floor](RoundTrip::floor) of any link.
+    pub(super) floor: Duration,
     /// The round-trip variation (four mean deviations), averaged over the links that have measured
     /// it. A link with a single sample would pass for one without jitter.
     ///
@@ -29,6 +31,7 @@ impl Network {
     /// Summarises the links' round trips. Returns `None` if none of them is measured yet.
     pub fn of<'a>(trips: impl Iterator<Item = &'a RoundTrip>) -> Option<Network> {
         let mut farthest = Duration::ZERO;
+        let mut floor = Duration::ZERO;
         let mut trip_sum = Duration::ZERO;
         let mut variation_sum = Duration::ZERO;
         let mut count = 0;
@@ -37,6 +40,7 @@ impl Network {
             let mean_deviation = trip.variation() / 4;
             let smoothed = trip.smoothed().saturating_sub(mean_deviation);
             farthest = farthest.max(smoothed);
+            floor = floor.max(trip.floor());
             trip_sum += smoothed;
             count += 1;
 
@@ -52,6 +56,7 @@ impl Network {
         Some(Network {
             smoothed: farthest,
             typical: trip_sum / count,
+            floor,
             variation: variation_sum / variation_count.max(1),
         })
     }
