@@ -33,4 +33,10 @@ pub const STALLS: &[Patch] = &[
         right: "self.smoothed.saturating_sub(self.variation())",
         wrong: "self.smoothed",
     },
+    Patch {
+        name: "one slow first sample counts as seconds of jitter",
+        file: "src/hubcast/link/round_trip.rs",
+        right: "self.samples == 1 && is_outlier",
+        wrong: "self.samples == 0 && is_outlier",
+    },
 ];

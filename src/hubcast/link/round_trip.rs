@@ -80,9 +80,10 @@ impl RoundTrip {
     ///
     /// If the link `was_suspect`, the sample may include the neighbour's downtime. So it counts as
     /// the first measurement only if it is no longer than the initial estimate. However, a second
-    /// long sample confirms that the network is slow, and the shorter of the two is used.
+    /// long sample confirms that the network is slow, and the shorter of the two is used. On any link,
+    /// a far shorter second sample replaces a long first one.
     pub fn sample(&mut self, time: Duration, was_suspect: bool) {
-        if self.is_measured() {
+        if self.is_measured() && !self.is_first_sample_refuted_by(time) {
             self.samples = (self.samples + 1).min(SMOOTHED_SAMPLES);
             self.update_averages(time, self.samples);
             return;
@@ -99,6 +100,13 @@ impl RoundTrip {
             self.unconfirmed = Some(time);
             self.update_averages(time, SMOOTHED_SAMPLES);
         }
+    }
+
+    /// Whether the only sample so far is long, and `time` shows it to be an outlier. Nothing has
+    /// capped that sample, so the difference would count as seconds of jitter.
+    fn is_first_sample_refuted_by(&self, time: Duration) -> bool {
+        let is_outlier = self.smoothed > INITIAL_ROUND_TRIP.max(time * MAX_SAMPLE_RATIO);
+        self.samples == 1 && is_outlier && time <= INITIAL_ROUND_TRIP
     }
 
     /// Forgets a long sample that awaits confirmation, so that another outage cannot confirm it.
@@ -249,6 +257,23 @@ mod tests {
         trip.sample(ms(3000), true);
         trip.sample(ms(3100), true);
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(3000), true));
+    }
+
+    #[test]
+    fn only_a_plausible_and_far_shorter_sample_replaces_the_first() {
+        for (samples, smoothed) in [
+            (&[4400, 200][..], 200),
+            (&[1000, 200], 600),
+            (&[1200, 800], 1000),
+            (&[4400, 1200], 2800),
+            (&[4400, 4400, 200], 3000),
+        ] {
+            let mut trip = RoundTrip::default();
+            for &time in samples {
+                trip.sample(ms(time), false);
+            }
+            assert_eq!(trip.smoothed(), ms(smoothed), "after {samples:?}");
+        }
     }
 
     #[test]

@@ -193,6 +193,28 @@ fn non_voter_returns_to_the_leader_after_an_outage() {
 }
 
 #[test]
+fn a_slow_first_round_trip_does_not_time_out_the_first_write() {
+    for workload in [Name::Kafka, Name::TxnListAppend, Name::LinKv] {
+        for (latency, delay) in [(10, 4000), (100, 2300), (100, 4000)] {
+            // The nodes greet each other after a second. Only the replies are delayed.
+            let mut network = Network::with_journals(workload, 1, &[&[], &[]]);
+            network.latency = ms(latency);
+            network.run(ms(1001));
+            network.latency += ms(delay);
+            network.run(ms(latency));
+            network.latency = ms(latency);
+            network.run(ms(20_000));
+
+            let time = slowest(&network.time_writes(&[1], 1, ms(0)));
+            assert!(
+                time < ms(1000),
+                "{workload:?} took {time:?}: latency {latency} ms, once {delay} ms more"
+            );
+        }
+    }
+}
+
+#[test]
 fn timeout_errors_are_sent_in_time_to_reach_the_client() {
     for workload in [Name::Kafka, Name::TxnListAppend] {
         let mut network = Network::new(workload, 3, ms(600));
