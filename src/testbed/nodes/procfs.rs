@@ -75,6 +75,15 @@ pub(super) fn reread_times(schedstat: &File) -> Option<ThreadTimes> {
 mod tests {
     use super::*;
 
+    /// Other tests ask this function whether to skip, so this one never skips.
+    #[test]
+    fn waits_are_reported_exactly_if_the_kernel_times_threads() {
+        // The kernel updates a thread's times when it gives up the CPU.
+        std::thread::sleep(Duration::from_millis(1));
+        let times = read_times("/proc/thread-self/schedstat");
+        assert_eq!(reports_waits(), times.is_some_and(|it| !it.ran.is_zero()));
+    }
+
     #[test]
     fn parses_proc_files_with_any_process_name() {
         let stat = "4711 (a node) of (mine)) S 1 4700 4700 0 -1";
