@@ -217,6 +217,22 @@ fn describe_settings(options: &Options) -> [String; 7] {
 }
 
 #[test]
+fn a_footnote_names_the_timed_request_only_if_there_are_others() {
+    for (ids, expected) in [
+        ("1 2 3a 6a", [0, 0]),
+        ("4", [1, 0]),
+        ("5a 5b", [0, 1]),
+        ("", [1, 1]),
+    ] {
+        let text = scoreboard(ids, result);
+        let footnote: String = text.lines().filter(|it| it.starts_with('*')).collect();
+        let counts = ["add", "send"].map(|kind| footnote.matches(kind).count());
+        assert_eq!(counts, expected, "{text}");
+        assert_eq!(footnote.is_empty(), expected == [0, 0], "{text}");
+    }
+}
+
+#[test]
 fn the_scoreboard_lists_every_challenge_and_every_failure() {
     let text = scoreboard("", result);
     text.assert_contains_all(&[
