@@ -329,8 +329,10 @@ impl Group {
             text.replace_range(end.., "...");
         }
 
-        // A transaction may have the same anomaly twice.
-        if self.stored.iter().any(|problem| problem.text == text) {
+        // A transaction may have the same anomaly twice. Unusable replies that look alike are
+        // separate replies, though, since each new client counts its requests from 1.
+        let is_repeat = self.stored.iter().any(|problem| problem.text == text);
+        if is_repeat && self.check.rule != Rule::UnusableReply {
             return;
         }
 
