@@ -222,6 +222,19 @@ pub fn elements<'a>(json: &'a Json<'a>) -> Option<&'a [Json<'a>]> {
     }
 }
 
+/// Whether a value is an integer of any size, like Maelstrom's `s/Int`. Some nodes start their
+/// message IDs at a 64-bit hash.
+pub fn is_integer(value: &Json<'_>) -> bool {
+    match value {
+        Json::Int(_) => true,
+        Json::Number(text) => text
+            .trim_start_matches('-')
+            .bytes()
+            .all(|byte| byte.is_ascii_digit()),
+        _ => false,
+    }
+}
+
 /// Builds an abbreviated body containing just a type and an element count.
 pub fn count(kind: &'static str, count: usize) -> Json<'static> {
     Json::Object(vec![

@@ -54,7 +54,7 @@ pub use contradiction::{Contradiction, FinalRead, OperationId};
 pub use entry::{Entry, Failures, Group};
 pub use finding_kind::FindingKind;
 pub use keys::KeyDistribution;
-pub use load::{Fields, Load, LocalEnd, Operation, Recovery, count, elements};
+pub use load::{Fields, Load, LocalEnd, Operation, Recovery, count, elements, is_integer};
 pub use moments::{Boundary, Mark, Peak};
 pub use problems::{CheckId, Group as ProblemGroup, ProblemId, Problems, Rule};
 pub use profile::{Kind, Profile, Repetition, Role};

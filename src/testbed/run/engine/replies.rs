@@ -12,7 +12,7 @@ use super::{Engine, Phase};
 use crate::support::failure::Failure;
 use crate::support::words::{abridge, article};
 use crate::workloads::errors::find_error;
-use crate::workloads::{FindingKind, Operation, Rule, entry};
+use crate::workloads::{FindingKind, Operation, Rule, entry, is_integer};
 use hubcast::json::Json;
 use hubcast::message;
 use hubcast::time::Instant;
@@ -376,19 +376,6 @@ fn describe_repeat(body: &Json<'_>) -> String {
         format!(" (if that is a cached reply: {DUPLICATES_HINT})")
     } else {
         String::new()
-    }
-}
-
-/// Whether a value is an integer of any size, like Maelstrom's `s/Int`. Some nodes start their
-/// message IDs at a 64-bit hash.
-pub(super) fn is_integer(value: &Json<'_>) -> bool {
-    match value {
-        Json::Int(_) => true,
-        Json::Number(text) => text
-            .trim_start_matches('-')
-            .bytes()
-            .all(|byte| byte.is_ascii_digit()),
-        _ => false,
     }
 }
 

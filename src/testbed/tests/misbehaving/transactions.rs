@@ -49,7 +49,7 @@ const CASES: &[Case] = &[
             ALL,
             "workload txn-rw-register --rate 400 --consistency-models read-uncommitted",
         )
-        .passes_with(&["this run fails: T* that is not an integer"])],
+        .passes_with(&["this run fails: T* that is not a 64-bit integer"])],
     },
     Case {
         behaviour: "calls its reads appends",
@@ -87,7 +87,7 @@ fn partial_transactions_get_the_expected_verdicts_in_busy_runs() {
 }
 
 /// Replaces one element of each step that reads a chosen key.
-fn change_reads(
+pub fn change_reads(
     reply: &Message<'_>,
     index: usize,
     value: Json<'static>,

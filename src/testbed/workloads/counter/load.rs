@@ -4,7 +4,7 @@ use hubcast::json::{Json, Object};
 
 use super::checker::Counter;
 use crate::support::rng::Rng;
-use crate::workloads::{Kind, Load, Operation, Profile, Verdict};
+use crate::workloads::{Kind, Load, Operation, Profile, Verdict, is_integer};
 
 /// The distribution of deltas that clients add.
 #[derive(Debug)]
@@ -99,7 +99,7 @@ impl Load for Sum {
         }
         let sum = match body.get("value") {
             Some(Json::Int(sum)) => *sum,
-            Some(Json::Number(sum)) if !sum.contains(['.', 'e', 'E']) => {
+            Some(sum) if is_integer(sum) => {
                 return Err("replied to a read with a sum that does not fit in 64 bits".into());
             }
             _ => return Err("replied to a read without an integer value".into()),

@@ -29,6 +29,8 @@ mod scan;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use hubcast::json::Json;
+
 use super::item_index::ItemIndex;
 use crate::recording::reader::{Message, Party, Recorded};
 use crate::recording::shown::Shown;
@@ -63,8 +65,8 @@ pub struct Read {
     pub ended: Mark,
     /// The items returned.
     pub shown: Shown,
-    /// An element that is not an integer, if the read returned one.
-    pub other: Option<String>,
+    /// An element that is not an `i64`, if the read returned one.
+    pub other: Option<Json<'static>>,
 }
 
 /// The messages that carry items.

@@ -33,7 +33,6 @@ use super::fields::{Carriers, Item, Read, find_carriers};
 use super::replay::replay;
 use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
 use crate::recording::reader::{Message, Operation, Party, Recorded};
-use crate::support::words::abridge;
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
 use backlog::Handovers;
@@ -119,13 +118,13 @@ impl<'a> Values<'a> {
                 item.given.push((operation.begun, node));
             } else if let (Some(shown), Some(ended)) = (operation.shown.clone(), operation.ended) {
                 // Only a successful read has `shown`, the integers that it returned.
-                let non_integer = operation.answer.get("other").map(abridge);
+                let other = operation.answer.get("other").map(Json::to_static);
                 reads.push(Read {
                     node,
                     begun: operation.begun,
                     ended,
                     shown,
-                    other: non_integer,
+                    other,
                 });
             }
         }

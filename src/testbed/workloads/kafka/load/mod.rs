@@ -40,7 +40,7 @@ use crate::workloads::kafka::checker::{BEFORE_FIRST_OFFSET, Entries, KafkaChecke
 use crate::workloads::keys::Pool;
 use crate::workloads::{
     AnomalyKind, Fields, KeyDistribution, Kind, Load, LocalEnd, Operation, Profile, Recovery,
-    Repetition, Rule, Verdict,
+    Repetition, Rule, Verdict, is_integer,
 };
 use bodies::{
     encode_offsets, find_malformed_entry, list_request, read_entries, read_key, read_offsets,
@@ -152,8 +152,12 @@ impl Kafka {
     }
 
     fn handle_send_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
-        let Some(offset) = body.get("offset").and_then(Json::as_int) else {
-            return Err("replied to a send without an integer offset".into());
+        let offset = match body.get("offset") {
+            Some(Json::Int(offset)) => *offset,
+            Some(offset) if is_integer(offset) => {
+                return Err("replied to a send with an offset that is out of range".into());
+            }
+            _ => return Err("replied to a send without an integer offset".into()),
         };
         let (key, message) = sent_entry(operation);
         self.checker.handle_send_ok(operation, key, message, offset);

@@ -130,7 +130,7 @@ impl LinKv {
             Some(other) => {
                 let (node, key) = (&read.node, read.field("key"));
                 let text = format!(
-                    "{node} returned {} for key {key}, but clients only write integers",
+                    "{node} returned {} for key {key}, but clients only write small integers",
                     abridge(other)
                 );
                 let id = read.operation_id();

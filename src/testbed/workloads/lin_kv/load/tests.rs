@@ -63,7 +63,7 @@ fn an_unwritten_key_must_read_as_null() {
         "key 0 is not linearizable: c0 read 3 at n0 (0.001 to 0.002 s), when it had no value";
     assert_eq!(problems, [expected]);
     let (_, problems) = after_read(r#"{"value":"3"}"#);
-    let expected = r#"n0 returned "3" for key 0, but clients only write integers"#;
+    let expected = r#"n0 returned "3" for key 0, but clients only write small integers"#;
     assert_eq!(problems, [expected]);
     assert!(after_read("{}").0.is_err());
 }

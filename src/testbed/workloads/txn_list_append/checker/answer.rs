@@ -84,8 +84,9 @@ impl Lists {
     }
 
     fn report_not_a_list(&mut self, node: &str, number: usize, key: i64) {
-        let text =
-            format!("T{number} at {node} has a value for key {key} that is not a list of integers");
+        let text = format!(
+            "T{number} at {node} has a value for key {key} that is not a list of 64-bit integers"
+        );
         self.anomalies.add(AnomalyKind::NotAList, &[number], text);
     }
 

@@ -50,7 +50,7 @@ impl HistoryAnalysis<'_> {
                         known.entry(key).or_insert(Known::Read(value));
                     }
                     RegisterOp::Other(key) => self.problems.add_stricter(format!(
-                        "T{reader} at {} has a value for key {key} that is not an integer",
+                        "T{reader} at {} has a value for key {key} that is not a 64-bit integer",
                         reply.node
                     )),
                 }
