@@ -19,6 +19,7 @@ mod agreement;
 mod broadcast;
 mod bug;
 mod causes;
+mod challenges;
 mod counters_and_ids;
 mod envelopes;
 mod key_value_store;
