@@ -20,13 +20,18 @@ impl Run<'_> {
     /// Checks a node after its turn: it has neither exited nor rejected a message without reason,
     /// and its state, its timer and its links are consistent.
     ///
-    /// Also updates the statistics, and now and then makes the node compact its journal first.
+    /// Also updates the statistics, and now and then makes the node compact its journal.
     pub(super) fn check_turn(&mut self, index: usize) -> Result<(), Violation> {
         if self.cluster.is_held(index) {
             // A fault has frozen the node, so its turn has been postponed.
             return Ok(());
         }
         self.statistics[Counter::Steps] += 1;
+
+        // The turn's replies have left, so its state counts even if the compaction crashes the node.
+        if !self.cluster.is_down(index) {
+            self.check_running_node(index)?;
+        }
 
         if self.compaction_rng.chance(self.plan.compaction_chance) {
             let is_compacted = self.cluster.compact_journal(index);
@@ -41,9 +46,11 @@ impl Run<'_> {
                 return Err(Violation::UnexpectedExit { node: index });
             }
             self.last_change = self.cluster.now();
-            return Ok(());
         }
+        Ok(())
+    }
 
+    fn check_running_node(&mut self, index: usize) -> Result<(), Violation> {
         self.check_events(index)?;
         self.record_cluster_error(index);
 
