@@ -61,7 +61,8 @@ pub const WITH_FAULTS: &[Group] = &[
         "efficient --loss 0.05",
         &[Metric::Messages, Metric::P99],
     ),
-    group("partition", "partition", RECOVERY),
+    // Without an option, `partition` would need the star too.
+    group("partition", "partition -- --within-ms 400", RECOVERY),
     group("crash", "crash", RECOVERY),
     group("volatile", "crash --nemesis kill --volatile", LATENCY),
     group(
