@@ -58,6 +58,16 @@ fn stalls_do_not_excuse_prompt_replies_that_read_nothing() {
 }
 
 #[test]
+fn stalls_excuse_empty_reads_only_if_the_clients_managed_few() {
+    for (rate, ops, expected) in [(20.0, 6, Inconclusive), (1.0, 6, Fail), (1000.0, 150, Fail)] {
+        let mut run = run_challenge("6a", "txn-rw-register --node-count 1", &NULL_READS);
+        run.result.options.load.rate = rate;
+        run.result.counts.ops = ops;
+        assert_eq!(outcome_with_stall(run), expected, "{ops} at {rate} ops/s");
+    }
+}
+
+#[test]
 fn stalls_excuse_replies_so_slow_that_there_is_nothing_to_check() {
     const SLOW: Bug = Sends(&["txn_ok"], |it| it.delay(Duration::from_secs(4)));
     let run = run_challenge(
