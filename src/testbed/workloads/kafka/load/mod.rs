@@ -119,13 +119,14 @@ fn requested_offsets(operation: &Operation) -> Offsets {
 
 /// Says why a `poll_ok` cannot be read, phrased to follow the node's name.
 fn describe_malformed_poll(body: &Json<'_>) -> String {
-    match find_malformed_entry(body) {
-        Some(entry) => format!(
-            "returned {} in a poll instead of an [offset, message] pair",
-            abridge(entry)
-        ),
-        None => "replied to a poll without valid msgs (an object with a list for each key)".into(),
-    }
+    let Some(entry) = find_malformed_entry(body) else {
+        return "replied to a poll without valid msgs (an object with a list for each key)".into();
+    };
+    let flaw = match entry.as_array() {
+        Some([offset, _]) if is_integer(offset) => "with an offset that is out of range",
+        _ => "instead of an [offset, message] pair",
+    };
+    format!("returned {} in a poll {flaw}", abridge(entry))
 }
 
 /// Sets a key's offset, unless it already has a higher one.
@@ -245,7 +246,7 @@ impl Kafka {
 
     fn handle_assign_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
         let Some(listed) = body.get("offsets").and_then(read_offsets) else {
-            let expected = "valid offsets (an object with an integer for each key)";
+            let expected = "valid offsets (an object with a 64-bit integer for each key)";
             return Err(format!(
                 "replied to list_committed_offsets without {expected}"
             ));
