@@ -32,7 +32,7 @@ impl ExplainedRun {
     ///
     /// ```text
     /// partition          from      to  recovered in  cut off
-    /// one-way           1.0 s   2.0 s        300 ms  12 nodes from the rest, one way
+    /// one-way           1.0 s   2.0 s        300 ms  one way: 12 nodes to n0's side
     /// majorities-ring   1.0 s   2.0 s        300 ms  each node from 12 peers
     /// ```
     pub(super) fn faults_table(&self, layout: Layout) -> String {
@@ -192,13 +192,26 @@ fn append_last_cell(row: &str, cell: &str, layout: Layout) -> String {
 
 /// Who a fault cut off, killed or paused. `names` has the name of every node.
 fn name_victims(fault: &Fault, names: &[String]) -> String {
-    let nodes = match &fault.shape {
-        None | Some(Shape::Links(0)) => &fault.nodes,
-        Some(Shape::Split(side) | Shape::OneWay(side)) => side,
-        Some(Shape::Ring(unheard)) => return format!("{unheard} per node"),
-        Some(Shape::Links(count)) => return plural(*count, "link"),
-    };
+    match &fault.shape {
+        None | Some(Shape::Links(0)) => name_nodes(&fault.nodes, names),
+        Some(Shape::Split(side)) => name_nodes(side, names),
+        Some(Shape::OneWay { from, to }) => {
+            format!("{} to {}", name_side(from, names), name_side(to, names))
+        }
+        Some(Shape::Ring(unheard)) => format!("{unheard} per node"),
+        Some(Shape::Links(count)) => plural(*count, "link"),
+    }
+}
 
+/// One side of a partition. Two counts would not show a direction, so the first node names its side.
+fn name_side(side: &[usize], names: &[String]) -> String {
+    if side.len() > MAX_NAMED && side.contains(&0) {
+        return format!("{}'s side", names[0]);
+    }
+    name_nodes(side, names)
+}
+
+fn name_nodes(nodes: &[usize], names: &[String]) -> String {
     match nodes.len() {
         0 => "nobody".into(),
         1..=MAX_NAMED => list(nodes.iter().map(|&node| &names[node])),
@@ -216,7 +229,7 @@ fn describe_victims(fault: &Fault, names: &[String]) -> String {
             format!("{victims} from the other {}", names.len() - side.len())
         }
         Some(Shape::Split(_)) => format!("{victims} from the rest"),
-        Some(Shape::OneWay(_)) => format!("{victims} from the rest, one way"),
+        Some(Shape::OneWay { .. }) => format!("one way: {victims}"),
         Some(Shape::Ring(unheard)) => format!("each node from {}", plural(*unheard, "peer")),
         Some(Shape::Links(count)) => plural(*count, "one-way link"),
     }

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 pub enum Shape {
     /// No messages pass between these nodes, the smaller side, and the rest.
     Split(Vec<usize>),
-    /// The same, in one direction only.
-    OneWay(Vec<usize>),
+    /// No messages pass from one side to the other, but they do the other way.
+    OneWay { from: Vec<usize>, to: Vec<usize> },
     /// Every node stops hearing from this many others.
     Ring(usize),
     /// This many one-way links, in no particular pattern. May be 0.
@@ -42,7 +42,10 @@ impl Shape {
         let links_each_way = near.len() * far.len();
         let smaller = if far.len() < near.len() { &far } else { &near };
         if cut.len() == links_each_way {
-            Some(Shape::OneWay(smaller.clone()))
+            Some(Shape::OneWay {
+                from: near,
+                to: far,
+            })
         } else if cut.len() == 2 * links_each_way && cuts_all_links(cut, &far, &near) {
             Some(Shape::Split(smaller.clone()))
         } else {
@@ -87,8 +90,9 @@ mod tests {
         assert_eq!(shape(Kind::Hub, 25), Shape::Split(vec![0]));
         assert_eq!(shape(Kind::FirstThree, 25), Shape::Split(vec![0, 1, 2]));
         assert_eq!(shape(Kind::FirstThree, 5), Shape::Split(vec![3, 4]));
-        assert_eq!(shape(Kind::FromHub, 25), Shape::OneWay(vec![0]));
-        assert_eq!(shape(Kind::ToHub, 25), Shape::OneWay(vec![0]));
+        let one_way = |from, to| Shape::OneWay { from, to };
+        assert_eq!(shape(Kind::FromHub, 3), one_way(vec![0], vec![1, 2]));
+        assert_eq!(shape(Kind::ToHub, 3), one_way(vec![1, 2], vec![0]));
         assert_eq!(shape(Kind::MajoritiesRing, 25), Shape::Ring(12));
         assert_eq!(shape(Kind::MinorityThird, 3), Shape::Links(0));
 
@@ -99,7 +103,7 @@ mod tests {
         ] {
             assert!(matches!(shape(kind, 25), Shape::Split(side) if side.len() == size));
         }
-        assert!(matches!(shape(Kind::OneWay, 25), Shape::OneWay(side) if side.len() == 12));
+        assert!(matches!(shape(Kind::OneWay, 25), Shape::OneWay { from, .. } if from.len() == 12));
     }
 
     #[test]
