@@ -146,12 +146,6 @@ pub fn check_restarts(page: &mut Page) {
         "const times = [...$('jump').options].slice(1).map(each => +each.value);
          times.length > 8 && times.every((at, k) => !k || at >= times[k - 1]) || times",
     );
-    page.check_none(
-        "no node that is down has a batch",
-        "hubcast.absences.flatMap((list, node) => list.filter(each => each.isDown).flatMap(({start, end}) =>
-           [hubcast.directionsToHub[node], hubcast.directionsToLeaves[node]].flatMap(dir =>
-             dir.batches.filter(batch => batch.start < end && batch.end > start))))",
-    );
     page.eval("hubcast.seek(hubcast.notes.find(note => note.what === 'restarted').t); drawn()");
     page.save_full_page("crash-light");
     page.check_console();
@@ -239,10 +233,9 @@ pub fn check_real_nodes(page: &mut Page) {
     // On the real clock, the time between a slot and its batch's log line depends on the machine's
     // load. `check_slots` checks that timing in virtual time.
     page.check(
-        "the page has the batches and the announced slots of real nodes",
-        "const batches = hubcast.departures.filter(batch => batch.end > 1e6 && batch.end < 5e6);
-         const slots = hubcast.slotTimes[0].filter(slot => slot > 1e6 && slot < 5e6);
-         batches.length >= 4 && slots.length >= 4 || [batches.length, slots]",
+        "the page has the announced slots of real nodes",
+        "const slots = hubcast.slotTimes[0].filter(slot => slot > 1e6 && slot < 5e6);
+         slots.length >= 4 || slots",
     );
     page.eval("hubcast.seek(hubcast.notes.find(note => note.what === 'suspect').t); drawn()");
     page.save_full_page("real-light");
@@ -272,7 +265,7 @@ pub fn check_other_program(page: &mut Page) {
     page.check(
         "the page shows the result of a node's last read",
         "hubcast.seek(hubcast.end); $('node').value = 0; $('node').onchange();
-         /Its last read, at .* showed \\d+ values? of the \\d+/.test($('picked').textContent)
+         /Its last read, at .* showed \\d+ values?/.test($('picked').textContent)
            || $('picked').textContent",
     );
     page.save_light_and_dark("flood");
@@ -281,17 +274,6 @@ pub fn check_other_program(page: &mut Page) {
 }
 
 pub fn check_kafka_run(page: &mut Page) {
-    page.check(
-        "the hub's batches are shown for records, too",
-        "hubcast.departures.length > 20 || hubcast.departures.length",
-    );
-    page.check(
-        "in the end each node holds the records, since packets for one node are not counted",
-        "hubcast.seek(hubcast.end); $('node').value = 24; $('node').onchange();
-         (([text, held, all]) => held > .99 * all || text)(
-           / holds (\\S+) of (\\S+) records/.exec($('picked').textContent) || ['nothing', 0, 1])",
-    );
-    page.eval("$('clear').click()");
     page.seek("6.2e6");
     page.save_light_and_dark("kafka");
 

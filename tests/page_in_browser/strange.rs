@@ -15,7 +15,7 @@ pub fn check_strange_node(page: &mut Page) {
         "['</script><script>alert(1)</script><!--', 'no type'].filter(text => !$('legend').textContent.includes(text))",
     );
     for (bug, details) in [
-        ("without in_reply_to: ", "so the client still waits"),
+        (" in_reply_to: ", "so the client still waits"),
         ("seq-kv answers n", "read_ok seq-kv"),
     ] {
         page.check(

@@ -85,5 +85,16 @@ pub fn entry(workload: Name) -> Entry {
     }
 }
 
+/// The field of a reply that the recording may [replace](Load::shorten) with a `count`.
+pub fn long_field(workload: Name) -> Option<&'static str> {
+    match workload {
+        Name::Broadcast => Some("messages"),
+        Name::GSet => Some("value"),
+        Name::Kafka => Some("msgs"),
+        Name::Txn | Name::TxnListAppend => Some("txn"),
+        Name::Echo | Name::UniqueIds | Name::GCounter | Name::PnCounter | Name::LinKv => None,
+    }
+}
+
 #[cfg(test)]
 mod tests;

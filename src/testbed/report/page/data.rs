@@ -29,6 +29,7 @@ pub type Member = (&'static str, String);
 pub fn data(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let mut members = run_members(result);
     members.extend(replay_members(result, dir)?);
+    members.extend(super::history::members(dir, result.options.nodes.count)?);
 
     members.retain(|(name, _)| others.iter().all(|(other, _)| other != name));
     members.extend(others);
@@ -52,6 +53,7 @@ fn replay_members(result: &ExplainedRun, dir: &Path) -> io::Result<Vec<Member>> 
         .iter()
         .map(|(node, msg_id)| format!("[{},{msg_id}]", string(node)));
     let stable = verdict.stable.iter().take(MAX_STABLE).map(encode_stable);
+    let long_field = workloads::long_field(options.workload);
 
     Ok(vec![
         ("parent", encode_parents(options)),
@@ -60,6 +62,7 @@ fn replay_members(result: &ExplainedRun, dir: &Path) -> io::Result<Vec<Member>> 
         ("old_answers", list(stale_reads)),
         ("item", string(workload.item)),
         ("has_integers", workload.is_set.to_string()),
+        ("long_field", long_field.map_or("null".into(), string)),
         ("stable", list(stable)),
         ("has_all_lines", has_all_lines.to_string()),
         ("lines", string(&lines)),

@@ -6,9 +6,11 @@
 //!
 //! The report consists of a template (`page.html`), a stylesheet (`page.css`), a script
 //! (`script/`), the run's results, and its [`lines`]: the raw recording and log events,
-//! [compressed](pack). The script reads them in order (`recording.js`) and derives everything else,
-//! such as links, batches and the backlog. For a long run, the report covers only the start, and
-//! says so.
+//! [compressed](pack), and a part of the [`history`]. The script reads them in order
+//! (`recording.js`). For a long run, the report covers only the start, and says so.
+//!
+//! **What the report may say.** It reads what the recording states. It works out what waits inside
+//! a node only where that follows from the messages: see `hasQueues` in `run.js`.
 //!
 //! **Traces.** The report shows what happened to an item, for any node program. The reader picks
 //! the item in a chart or below the problems, and a failed run opens with the trace of its first
@@ -25,6 +27,7 @@
 mod data;
 mod explanations;
 mod findings;
+mod history;
 mod lines;
 mod pack;
 

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 use hubcast::time::Instant;
-use hubcast::workload::Name;
 
 use super::exchanges::list_kinds;
 use super::{Exchanges, Focus, body, count_kinds, key_of};
@@ -100,13 +99,7 @@ fn name_long_field(run: &Recorded<'_>, message: &Message<'_>) -> Option<&'static
     if message.is_between_servers() {
         return None;
     }
-    match run.workload()? {
-        Name::Broadcast => Some("messages"),
-        Name::GSet => Some("value"),
-        Name::Kafka => Some("msgs"),
-        Name::Txn | Name::TxnListAppend => Some("txn"),
-        Name::Echo | Name::UniqueIds | Name::GCounter | Name::PnCounter | Name::LinKv => None,
-    }
+    crate::workloads::long_field(run.workload()?)
 }
 
 fn restore_long_field(operation: &Operation<'_>) -> Option<Json<'static>> {

@@ -43,10 +43,9 @@ const setUpControls = () => {
     if (text === '') return pick('', {item: null});
     const item = Math.trunc(Number(text));
     pickItem(item);
-    const [first] = arrivals.get(item) ?? [];
-    if (!first) return;
+    if (!arrivals.has(item)) return;
     pause();
-    seek(first[1]);
+    seek(startOf(item));
   };
 
   $('jump').append(
@@ -63,7 +62,7 @@ const setUpControls = () => {
 const listMoments = () => {
   const before = (t, time) => Math.max(0, t - time);
   const moments = [[0, 'the start']];
-  if (firstTimes.length) moments.push([before(firstTimes[0], 1000), `the first ${ITEM}`]);
+  if (arrivals.size) moments.push([before(firstItemTime, 1000), `the first ${ITEM}`]);
   for (const {start, isDown, kind} of nodeFaults)
     moments.push([before(start, 1e5), `${isDown ? 'kill' : 'pause'}, ${kind}`]);
   cuts.forEach(({start, end, kind}, k) => {

@@ -9,12 +9,12 @@ const describeMessage = i => {
 };
 
 // Returns the reason for which the destination of a message does not receive it.
-const describeDrop = i => {
-  const [src, dest, t] = [messages.src[i], messages.dest[i], arrivalTimes[i]];
-  if (fates[i] === LOST) return 'the network loses it';
-  const absence = absenceAt(dest, t);
-  if (!absence || cutAt(t)?.pairs.has(pairKey(src, dest))) return 'the link is cut';
-  const state = absence.isDown ? 'down' : 'paused';
+const describeDrop = event => {
+  const {why, t} = events.line[event];
+  if (why === 'loss') return 'the network loses it';
+  if (why === 'partition') return 'the link is cut';
+  const dest = messages.dest[events.index[event]];
+  const state = absenceAt(dest, t)?.isDown === false ? 'paused' : 'down';
   return `${nodeName(dest)} is ${state}, and ten messages wait for it already`;
 };
 
@@ -25,10 +25,10 @@ const NODE_VERBS = {
   [RESUME]: ['resumes', 'resume'],
 };
 const describeNodes = (nodes, kind) => {
-  let names = nodes.map(nodeName).join(', ');
+  let names = nodes.map(nodeName).join(', ') || 'no node';
   if (nodes.length === nodeCount) names = 'all nodes';
   else if (nodes.length > 4) names = plural(nodes.length, 'node');
-  return `${names} ${NODE_VERBS[kind][nodes.length === 1 ? 0 : 1]}`;
+  return `${names} ${NODE_VERBS[kind][nodes.length > 1 ? 1 : 0]}`;
 };
 
 const describeRequest = i => {
@@ -39,8 +39,10 @@ const describeRequest = i => {
 };
 
 const describeReply = i => {
+  const {src, dest, type, code} = requests.reply[i];
+  const name = typeName(type) + (Number.isInteger(code) ? ` ${code}` : '');
   const shown = requests.shown[i] >= 0 ? `, ${plural(requests.shown[i], ITEM)}` : '';
-  return `${nodeName(requests.node[i])} replies to c${requests.client[i]}: ${requests.type[i]}_ok${shown}`;
+  return `${src} replies to ${dest}: ${name}${shown}${timeouts[i] ? ', too late' : ''}`;
 };
 
 const describeEvent = event => {
@@ -53,7 +55,7 @@ const describeEvent = event => {
   const [src, dest] = [nodeName(messages.src[i]), nodeName(messages.dest[i])];
   const message = withArticle(describeMessage(i));
   if (kind === SEND) return `${src} sends ${dest} ${message}`;
-  if (kind === DROP) return `${dest} does not receive ${message} from ${src}: ${describeDrop(i)}`;
-  const delay = hasWaited(i) ? `, which waited until ${dest} was back` : '';
+  if (kind === DROP) return `${dest} does not receive ${message} from ${src}: ${describeDrop(event)}`;
+  const delay = hasWaited(event) ? `, which waited until ${dest} was back` : '';
   return `${dest} receives ${message} from ${src}${delay}`;
 };

@@ -200,7 +200,7 @@ const drawSlots = () => {
     const [y1, y2] = [Math.min(...lanes) - pitch / 2, Math.max(...lanes) + pitch / 2];
     for (const t of times.slice(upperBound(times, begin), upperBound(times, end))) {
       drawLine(c, x(t), y1, x(t), y2);
-      const hint = `A slot of ${nodeName(hub)}: deltas that arrive by ${formatSeconds(t)} are in its next batch`;
+      const hint = `A slot of ${nodeName(hub)}: it announced a batch for the deltas that arrive by ${formatSeconds(t)}`;
       diagramMarks.push({x1: x(t), y1, x2: x(t), y2, reach: 3, hint});
     }
   });

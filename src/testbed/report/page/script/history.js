@@ -1,9 +1,5 @@
 // Derives the history of links, batches and suspects from the events, in the order of time.
 
-// The promise: the time within which a value must be on all nodes.
-const promiseSetting = data.settings.find(([name]) => name === 'latency target');
-const promise = promiseSetting ? parseInt(promiseSetting[1], 10) * 1000 : Infinity;
-
 const addNote = (t, node, what, peer, detail = '') =>
   notes.push({t, end: t, node, what, peers: peer >= 0 ? [peer] : [], detail});
 
@@ -15,15 +11,12 @@ const changeLink = (link, t, change) => {
   const unackedBefore = link.end - link.acked;
   const wasSuspect = link.isSuspect;
   change(link);
-  link.end = Math.max(link.sent + link.waiting.size, link.acked);
+  link.end = link.sent + link.waiting.size;
   const {end, sent, acked, received, isSuspect} = link;
   link.states[appendTime(link.times, t)] = {end, sent, acked, received, isSuspect};
   if (isSuspect !== wasSuspect) {
     const counts = suspectCounts[link.from];
     counts.push([t, counts.at(-1)[1] + (isSuspect ? 1 : -1)]);
-    if (!hasNodeLogs && absenceAt(link.from, t) === undefined)
-      addNote(t, link.from, isSuspect ? 'suspect' : 'healthy', link.to);
-    findDepartures(directionTo(link.from, link.to), t);
   }
   const unacked = end - acked;
   const suspectBacklog =
@@ -34,39 +27,23 @@ const changeLink = (link, t, change) => {
   backlog.suspect[index] = suspectBacklog;
 };
 
-// Finds the items that have departed: they wait for no healthy link any more. Some may still wait
-// for a suspect.
-const findDepartures = (direction, t) => {
-  const {queue, links, batches, node, isForLeaves} = direction;
-  const isWaiting = item =>
-    links.some(link => !(isForLeaves && link.isSuspect) && link.waiting.has(item));
-  let count = 0;
-  let start = t;
-  for (; direction.head < queue.length; direction.head++) {
-    const [item, since] = queue[direction.head];
-    if (isWaiting(item)) break;
-    // Items that are not integers may never depart, because a newer one replaces them.
-    if (!isNumbered || since >= t - promise - 50000) {
-      count++;
-      start = Math.min(start, since);
-    }
-  }
+// Finds the items that have departed: they wait for no link any more.
+const findDepartures = (direction, end) => {
+  const {queue, links, batches, node, isForLeaves, head} = direction;
+  const isWaiting = ([item]) => links.some(link => link.waiting.has(item));
+  while (direction.head < queue.length && !isWaiting(queue[direction.head])) direction.head++;
+  const count = direction.head - head;
   if (!count) return;
-  if (direction.sentAt >= 0) {
-    const end = isNumbered ? t : direction.sentAt;
-    const size = isNumbered ? direction.size : count;
-    const last = batches.at(-1);
-    // A batch departs to one neighbour after the other. A neighbour does not receive its own
-    // values, so some values depart with a later message of the same batch.
-    if (isStar) addStarBatch(direction, {start, end, count});
-    else if (last && start <= last.end && end - last.end < 1000) {
-      last.start = Math.min(last.start, start);
-      last.end = end;
-      last.count = isNumbered ? Math.max(last.count, size) : last.count + size;
-    } else batches.push({start, end, count: size, node, isForLeaves});
-  }
-  direction.sentAt = -1;
-  direction.size = 0;
+
+  const [, start] = queue[head];
+  const last = batches.at(-1);
+  // A batch departs to one neighbour after the other. A neighbour does not receive its own
+  // values, so some values depart with a later message of the same batch.
+  if (isStar) addStarBatch(direction, {start, end, count});
+  else if (last && start <= last.end && end - last.end < 1000) {
+    last.end = end;
+    last.count += count;
+  } else batches.push({start, end, count, node, isForLeaves});
 };
 
 /**
@@ -89,21 +66,10 @@ const addStarBatch = ({node, isForLeaves, links: [{to}], batches}, batch) => {
   last.peers.push(to);
 };
 
-// Removes the items that wait on a node when it is killed.
+// Removes the values that wait on a star when it is killed.
 const dropBatch = (direction, t) => {
-  findDepartures(direction, t);
-  const {queue, links, batches, node, isForLeaves} = direction;
-  const count = queue.length - direction.head;
-  if (count) {
-    const [, start] = queue[direction.head];
-    const batch = {start, end: t, count, isLost: true};
-    if (isStar) addStarBatch(direction, batch);
-    else batches.push({...batch, node, isForLeaves});
-  }
-  direction.head = queue.length;
-  direction.sentAt = -1;
-  direction.size = 0;
-  for (const link of links) changeLink(link, t, link => link.waiting.clear());
+  const lost = direction.queue.splice(direction.head);
+  if (lost.length) addStarBatch(direction, {start: lost[0][1], end: t, count: lost.length, isLost: true});
 };
 
 const addWaitingItem = (link, item, t) => {
@@ -112,38 +78,25 @@ const addWaitingItem = (link, item, t) => {
   changeLink(link, t, link => link.waiting.add(item));
 };
 
-// Returns the neighbour of a node on the route to another node.
-const nextHop = (node, goal) => {
-  while (goal >= 0 && !neighbours[node].includes(goal)) goal = parentOf(goal);
-  return goal >= 0 ? goal : parentOf(node);
-};
-
-// A node stores an item, and will send it to all neighbours except the one from which it came. An
-// item for a single node goes only to the next node on the route. `source` and `message` are -1 if
-// the item did not come from another node.
+// A node stores an item, and will send it to all neighbours except the one from which it came.
+// `source` and `message` are -1 if the item did not come from another node.
 const storeItem = (node, item, t, source = -1, message = -1) => {
   if (storedItems[node].has(item)) return;
   storedItems[node].add(item);
-  const isNew = !arrivals.has(item);
-  if (isNew) arrivals.set(item, []);
+  storeTimes[node].push(t);
+  if (!arrivals.has(item)) arrivals.set(item, []);
   const isBack = isStar && killCounts[node] && arrivals.get(item).some(([other]) => other === node);
   if (!isBack) arrivals.get(item).push([node, t, message]);
-  const addressee = addressees.get(item);
-  if (addressee !== undefined) {
-    if (addressee !== node) addWaitingItem(linkBetween(node, nextHop(node, addressee)), item, t);
-    return;
-  }
-  if (!isBack) storeTimes[node].push(t);
-  if (isNew) firstTimes.push(t);
-  if (isForeign) return;
+  if (!hasQueues) return;
   for (const other of neighbours[node])
     if (other !== source) addWaitingItem(linkBetween(node, other), item, t);
 };
 
 const handleSend = (i, t) => {
   const [src, dest, kind] = [messages.src[i], messages.dest[i], messages.kind[i]];
-  // An item that a node has created is first visible when the node sends it.
-  if (isNumbered) for (const item of messages.items[i]) storeItem(src, item, t);
+  // An item may be first visible when the node that created it sends it.
+  for (const item of messages.items[i])
+    if (isNumbered || requests.node[addRequests.get(item)] === src) storeItem(src, item, t);
   if (kind === DIGEST) addNote(t, src, 'sync', dest);
   const link = linkBetween(src, dest);
   if (!link && isHubcast && kind !== ACK && kind !== OTHER) {
@@ -152,34 +105,22 @@ const handleSend = (i, t) => {
     if (!backupLinks.has(key)) backupLinks.set(key, [hub, node, []]);
     backupLinks.get(key)[2].push(t);
   }
-  if (!link || !isSegment(i)) return;
-  if (messages.kind[i] === HOLE_REPORT) addNote(t, src, 'hole', dest);
-  const direction = directionTo(src, dest);
-  changeLink(link, t, link => sendSegment(link, direction, i, t));
-  if (messages.items[i].length) findDepartures(direction, t);
-  const {next, every = next} = messages.body[i];
-  if (next >= 0) announceSlot(src, t, [next, every]);
+  if (!link || kind === OTHER) return;
+  if (kind === HOLE_REPORT) addNote(t, src, 'hole', dest);
+  changeLink(link, t, link => sendSegment(link, i));
+  findDepartures(directionTo(src, dest), t);
+  const {type, next, every} = messages.body[i];
+  if (type === 'delta' && next >= 0) announceSlot(src, t, [next, every]);
 };
 
-// The items of a delta no longer wait for this neighbour.
-const sendSegment = (link, direction, i, t) => {
-  const {offset, epoch, peer} = messages.body[i];
-  const count = messages.items[i].length;
-  // After a restart of either end, a new stream begins here.
-  const hasRestarted = link.epoch >= 0 && link.epoch !== epoch;
-  const hasPeerRestarted = link.peer > 0 && peer > 0 && link.peer !== peer;
+// A segment states where its sender's stream stands. Its items no longer wait for this neighbour.
+const sendSegment = (link, i) => {
+  const {offset, una = offset, epoch} = messages.body[i];
+  if (link.epoch !== epoch) link.sent = 0;
   link.epoch = epoch;
-  link.peer = peer;
-  if (hasRestarted || hasPeerRestarted || offset < link.acked) link.acked = link.sent = offset;
-  if (!hasNodeLogs && isProbe(i)) link.isSuspect = true;
-  if (!count) return;
-  link.sent = Math.max(link.sent, offset + count);
-  direction.size = Math.max(direction.size, count);
-  const first = direction.queue[direction.head]?.[0];
-  const wasWaiting = link.waiting.has(first);
-  if (isNumbered) link.waiting.clear();
-  else for (const item of messages.items[i]) link.waiting.delete(item);
-  if (wasWaiting && !link.waiting.has(first)) direction.sentAt = t;
+  link.acked = una;
+  link.sent = Math.max(link.sent, offset + messages.items[i].length);
+  for (const item of messages.items[i]) link.waiting.delete(item);
 };
 
 // Each delta of a hub announces the next slot, and the time between two slots. Unit: milliseconds.
@@ -194,84 +135,52 @@ const announceSlot = (hub, t, [next, every]) => {
 const handleReceive = (i, t) => {
   const [src, dest] = [messages.src[i], messages.dest[i]];
   const link = linkBetween(dest, src);
-  if (link && isSegment(i)) changeLink(link, t, link => receiveSegment(link, i));
+  if (link && messages.kind[i] !== OTHER) changeLink(link, t, link => receiveSegment(link, i));
   for (const item of messages.items[i]) storeItem(dest, item, t, src, i);
 };
 
 const receiveSegment = (link, i) => {
-  const {offset, ack, epoch, peer} = messages.body[i];
-  // The star has no epochs. There, an ack past the end of the stream is for an earlier incarnation.
-  const isForThisIncarnation = isStar
-    ? ack <= link.end
-    : !(peer > 0 && link.epoch > 0 && peer !== link.epoch);
-  if (isForThisIncarnation && ack > link.acked) {
-    link.acked = Math.min(ack, link.end);
-    link.sent = Math.max(link.sent, link.acked);
-    if (!hasNodeLogs) link.isSuspect = false;
-  }
-  const hasPeerRestarted = link.lastEpoch >= 0 && link.lastEpoch !== epoch;
-  // A new incarnation of the neighbour is healthy at first.
-  if (!hasNodeLogs && hasPeerRestarted) link.isSuspect = false;
-  if (link.isRestarted || hasPeerRestarted) {
-    link.received = offset;
-    link.ahead = [];
-  }
-  link.lastEpoch = epoch;
-  link.isRestarted = false;
-  link.ahead.push([offset, offset + messages.items[i].length]);
-  // Each range that begins at or below `received` moves it, until only those behind a hole are
-  // left.
-  for (let hasMoved = true; hasMoved;) {
-    const {received} = link;
-    for (const [from, to] of link.ahead)
-      if (from <= link.received) link.received = Math.max(link.received, to);
-    link.ahead = link.ahead.filter(([from]) => from > link.received);
-    hasMoved = link.received > received;
-  }
+  const {offset, una = offset, ack, peer} = messages.body[i];
+  // Any other ack is for an earlier incarnation.
+  if ((isStar || peer === link.epoch) && ack <= link.sent) link.acked = Math.max(link.acked, ack);
+  if (!hasQueues) return;
+
+  // Each range that begins at or below `received` moves it. Those after a gap are left.
+  link.ahead.push([0, una], [offset, offset + messages.items[i].length]);
+  for (const [from, to] of link.ahead.sort(([a], [b]) => a - b))
+    if (from <= link.received) link.received = Math.max(link.received, to);
+  link.ahead = link.ahead.filter(([from]) => from > link.received);
 };
 
-// A node that is killed loses its batches and its suspects. The star also loses its values and streams.
+// A node that is killed loses its streams and its suspects. The star also loses its values.
 const handleKill = (node, t) => {
-  for (const direction of new Set(neighbours[node].map(other => directionTo(node, other))))
-    dropBatch(direction, t);
   if (isStar) storedItems[node].clear();
   for (const other of neighbours[node]) {
-    const link = linkBetween(node, other);
-    link.isRestarted = true;
-    if (isStar) changeLink(link, t, link => (link.sent = link.acked = link.received = 0));
-    if (link.isSuspect) changeLink(link, t, link => (link.isSuspect = false));
+    dropBatch(directionTo(node, other), t);
+    const empty = {sent: 0, acked: 0, received: 0, isSuspect: false, waiting: new Set()};
+    changeLink(linkBetween(node, other), t, link => Object.assign(link, empty));
   }
 };
 
+// If a request has to wait, only what the node sends shows that its value has arrived.
 const handleRequest = (i, t) => {
-  requestTimes[i] = t;
-  const [node, type] = [requests.node[i], requests.type[i]];
-  if (absenceAt(node, t)) return; // The request waits for the node, or is lost.
-  if (type === ADD_REQUEST) return storeItem(node, requests.value[i], t);
-  if (!isNumbered || type !== FIRST_REQUEST || isForeign) return;
-  // The item that the node will create for this request is not known yet. It may depart with the
-  // next delta.
-  const item = 'c' + i;
-  for (const other of neighbours[node]) {
-    linkBetween(node, other).waiting.add(item);
-    directionTo(node, other).queue.push([item, t]);
-  }
+  const node = requests.node[i];
+  const isRejected = requests.reply[i] && !isAcknowledged(i);
+  if (absenceAt(node, t) || requests.isDelayed[i] || isRejected) return;
+  if (requests.type[i] === ADD_REQUEST) storeItem(node, requests.value[i], t);
 };
 
 const handleReply = (i, t) => {
   replyTimes[i] = t;
   const [node, shown] = [requests.node[i], requests.shown[i]];
-  if (requests.type[i] === ADD_REQUEST) storeItem(node, requests.value[i], t);
-  if (showsReads && ADD_REQUEST && shown >= 0)
-    reads[node].push({t, shown, of: upperBound(firstTimes, requestTimes[i])});
+  if (requests.type[i] === ADD_REQUEST && isAcknowledged(i)) storeItem(node, requests.value[i], t);
+  if (showsReads && shown >= 0) reads[node].push({t, shown, of: upperBound(addTimes, t)});
 };
 
 const handleCut = (i, t) => {
   const {kind, pairs} = recordedCuts[i];
   const keys = pairs.map(([src, dest]) => pairKey(src, dest));
-  // Only these directions have messages.
-  const isShown = key => (isForeign ? used : links).has(key);
-  cuts.push({kind, start: t, end: Infinity, pairs: new Set(keys.filter(isShown))});
+  cuts.push({kind, start: t, end: Infinity, pairs: new Set(keys.filter(key => links.has(key)))});
 };
 
 const beginAbsences = (i, t, isDown) => {
@@ -317,9 +226,7 @@ const eventTimes = Float64Array.from(events.t);
       endFlight(i, t, RECEIVED, event);
       handleReceive(i, t);
     },
-    // The network loses a message at once. At its destination, it is dropped after the latency.
-    [DROP]: (i, t, event) =>
-      endFlight(i, t, t === sendTimes[i] && data.latency > 0 ? LOST : DROPPED, event),
+    [DROP]: (i, t, event) => endFlight(i, t, events.line[event].why === 'loss' ? LOST : DROPPED, event),
     [REQUEST]: handleRequest,
     [REPLY]: handleReply,
     [CUT]: handleCut,
@@ -351,22 +258,22 @@ const eventTimes = Float64Array.from(events.t);
 
 // The last moment of the page.
 const END = Math.max(eventTimes.at(-1) ?? 0, 1e6);
+const firstItemTime = startOf(arrivals.keys().next().value);
 
-// A message that the network loses is gone at once. The page shows it for this time.
+// A message may be dropped as it is sent. The page shows it for at least this time.
 const LOST_SHOWN = Math.max(data.latency, 20000) * 0.4;
 // Clients' messages arrive at once. The page shows them for this time.
 const CLIENT_SHOWN = 70000;
 
 const flightStarts = Float64Array.from(flights, ([i]) => sendTimes[i]);
-const flightEnd = ([i, arrival, fate]) => (fate === LOST ? sendTimes[i] + LOST_SHOWN : arrival);
+const flightEnd = ([i, end, fate]) => (fate === RECEIVED ? end : Math.max(end, sendTimes[i] + LOST_SHOWN));
 const longestFlight = flights.reduce((longest, flight) => {
   const time = flightEnd(flight) - sendTimes[flight[0]];
   return time < Infinity ? Math.max(longest, time) : longest;
 }, LOST_SHOWN);
 
-// Whether the message has waited until its destination was back. Up to ten messages wait for a node
-// that is down or paused.
-const hasWaited = i =>
-  fates[i] === RECEIVED &&
-  arrivalTimes[i] - sendTimes[i] > data.latency &&
-  absences[messages.dest[i]].some(each => each.end > sendTimes[i] && each.end <= arrivalTimes[i]);
+// Whether the message of this event was due while its destination was down or paused, and waited.
+const hasWaited = event => {
+  const [i, {wire}] = [events.index[event], events.line[event]];
+  return wire !== undefined && absenceAt(messages.dest[i], sendTimes[i] + wire) !== undefined;
+};

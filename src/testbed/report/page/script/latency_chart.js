@@ -42,13 +42,13 @@ const addLatencyChart = () => {
   const maximum = Math.max(firstLimit * 1.08, longest * 1.08, 10);
   const lost = results.lost.length;
   const half = lost
-    ? `${plural(lost, ITEM)} ${lost === 1 ? 'was' : 'were'} lost. Half of the others`
-    : `Half of the ${ITEMS}`;
+    ? `${plural(lost, data.item)} ${lost === 1 ? 'was' : 'were'} lost. Half of the others`
+    : `Half of the ${data.item}s`;
   const quantileText = quantiles
     ? `${half} have a stable latency of at most ${formatNumber(quantiles.p50)} ms; the maximum is ${formatNumber(quantiles.p100)} ms.`
-    : `No ${ITEM} became stable.`;
+    : `No ${data.item} became stable.`;
   const readsEnd = findEndOfLoad();
-  const definition = `Stable latency lasts until the last read that misses ${withArticle(ITEM)}. Regular reads end at ${formatSeconds(readsEnd, 1)}, so a wait beyond that is cut short here.`;
+  const definition = `Stable latency lasts until the last read that misses ${withArticle(data.item)}. Regular reads end at ${formatSeconds(readsEnd, 1)}, so a wait beyond that is cut short here.`;
   const otherNetwork =
     data.limits_apply || !data.limits.length
       ? []
@@ -58,10 +58,10 @@ const addLatencyChart = () => {
     .map(([name, , median, limit]) => `${name}\u2019s limits are above this chart: ${formatNumber(median)} and ${formatNumber(limit)} ms.`); // prettier-ignore
 
   addChart({
-    title: `Stable latency of each ${ITEM}, ms`,
+    title: `Stable latency of each ${data.item}, ms`,
     about: [quantileText, definition, ...otherNetwork, ...higherLimits].join(' '),
     legend: [
-      ['delta', `${withArticle(ITEM)}, at the time when a node accepted it`],
+      ['delta', `${withArticle(data.item)}, at the time when a node accepted it`],
       ['line', 'median'],
       ...(data.limits.length ? [['dash', 'limits', 'retransmission']] : []),
     ],
@@ -88,16 +88,16 @@ const addLatencyChart = () => {
     describe(t, x, y) {
       const entry = latencies[findNearestDot(x, y)];
       if (!entry) return formatSeconds(t, 1);
-      const name = isNumbered ? withArticle(ITEM) : `${ITEM} ${entry.item}`;
+      const name = isNumbered ? withArticle(data.item) : `${data.item} ${entry.item}`;
       return `${name}: ${formatMillis(entry.latency)}, accepted at ${formatSeconds(entry.known, 2)}`;
     },
     open(t, x, y) {
       const entry = latencies[findNearestDot(x, y)];
       if (entry && !isNumbered) pickItem(entry.item);
-      const start = entry && !isNumbered && arrivals.get(entry.item)?.[0][1];
+      const start = entry && !isNumbered ? startOf(entry.item) : undefined;
       seek(start ?? entry?.known ?? t);
     },
-    columns: ['second', ITEMS, 'median ms', 'maximum ms'],
+    columns: ['second', `${data.item}s`, 'median ms', 'maximum ms'],
     rows: () =>
       seconds.flatMap(second => {
         const own = latencies.filter(({known}) => Math.floor(known / 1e6) === second);

@@ -15,6 +15,7 @@ const LEGEND_MARKS = {
     `<path d="M0 7h20" stroke-dasharray="3 3" fill="none" stroke-width="1.5"/>
      <path d="M10 1.5v11" stroke-width="2.5"/>`,
   ],
+  'one way': ['cut', '<path d="M0 7h14m-7-4l7 4-7 4M15 1.5v11" fill="none" stroke-width="2"/>'],
   suspect: [
     'ink',
     `<path d="M0 7h20" stroke-dasharray="5 2 1.5 2" fill="none" stroke-width="1.6"/>

@@ -16,13 +16,15 @@ const showTreeLegend = () => {
   const marks = [...kinds, ['client', 'client request']];
   if (results.server_messages.dropped) marks.push(['drop', 'dropped']);
   if (cuts.length) marks.push(['cut', 'partition; the nodes are not notified']);
+  const isOneWay = ({pairs}) => edges.some(([a, b]) => pairs.has(pairKey(a, b)) !== pairs.has(pairKey(b, a)));
+  if (cuts.some(isOneWay)) marks.push(['one way', 'cut in this direction only']);
   if (suspectCounts.some(list => list.length > 1))
     marks.push(['suspect', 'suspected by the node at this end']);
-  if (backupLinks.size) marks.push(['backup hub', 'backup hub and its links']);
+  if (backupLinks.size) marks.push(['backup hub', 'backup hub, and backup links']);
   if (!showsReads) marks.push(['node', `fill: share of all ${ITEMS} received`]);
   else if (hasReads) marks.push(['node', `fill: share of all ${ITEMS} in its last read`]);
   const items = marks.map(([mark, text]) => legendItem(mark, text));
-  if (!isForeign) {
+  if (hasQueues) {
     const forTalk = [
       legendItem('ring', 'time until the batch is flushed'),
       legendItem('stack', `waiting ${ITEMS}`),
@@ -80,24 +82,19 @@ const showDiagramLegend = () => {
 // Adapts the texts of the page to the items of the run, and to another program.
 const adaptTexts = () => {
   $('item').textContent = capitalize(ITEM);
-  for (const each of document.querySelectorAll('.items')) each.textContent = ITEMS;
   $('item').parentNode.hidden = !hasItems;
   $('partitionkey').hidden = !cuts.length;
   $('healkey').hidden = !results.faults.length;
-  if (isForeign) {
+  if (stepsByMessage) {
     $('decides').textContent = 'previous or next message between nodes, or fault';
     $('next').title = 'To the next message between nodes, or fault (right arrow)';
     $('before').title = 'To the previous message between nodes, or fault (left arrow)';
   }
   if (showsReads) {
     const fill = reads.some(list => list.length)
-      ? ` A node\u2019s fill shows how many of the ${ITEMS} sent so far its last read returned.`
+      ? ` A node\u2019s fill shows how many of the ${ITEMS} added so far its last read returned.`
       : '';
     $('replaynote').textContent =
       `Every message of the run, on the links that the nodes use.${fill}`;
-  } else if (isNumbered) {
-    const addressed = addressees.size ? ' Those addressed to a single node are not counted.' : '';
-    $('share').textContent =
-      ` Not every ${ITEM} goes to all nodes: a newer one may replace it.${addressed}`;
   }
 };

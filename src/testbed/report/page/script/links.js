@@ -17,12 +17,9 @@ const newLink = (from, to) => ({
   acked: 0,
   received: 0,
   isSuspect: false, // whether `from` suspects `to`
-  waiting: new Set(), // the items that were not sent yet
+  waiting: new Set(), // the items that were not sent yet, if `hasQueues`
   ahead: [], // the ranges of offsets that arrived behind a hole
-  epoch: -1, // the incarnation of `from`, and of `to` as far as `from` has stated it
-  peer: 0,
-  lastEpoch: -1, // the last incarnation of `to` from which a message arrived
-  isRestarted: false, // whether `from` was killed, and has received nothing since
+  epoch: undefined, // the incarnation of `from`; the star has none
   times: [],
   states: [],
 });
@@ -51,7 +48,7 @@ const suspectCounts = Array.from({length: serverCount}, () => [[0, 0]]);
 // The number of items without an ack, on all links and on those to suspects.
 const backlog = {times: [0], all: [0], suspect: [0]};
 
-// The backup links, which are used while a hub does not answer, by `pairKey`: [backup hub, other
+// The backup links, which are used while a hub does not answer, by `pairKey`: [lower node, higher
 // node, times at which items or digests were sent].
 const backupLinks = new Map();
 
@@ -74,8 +71,6 @@ const newDirection = (node, peers, isForLeaves, batches = []) => ({
   links: peers.map(peer => linkBetween(node, peer)),
   queue: [], // [item, time since which it waits]
   head: 0, // the index of the first item in the queue that has not departed
-  sentAt: -1, // when the first item of the queue was sent; -1 if it was not
-  size: 0, // the maximum number of items in a message since the last departure
   batches,
 });
 const directionsToHub = neighbours.map((list, node) =>
@@ -108,14 +103,14 @@ const batchAt = (batches, t) => {
 // The slots that each hub announces: {t, at, every}.
 const announcedSlots = Array.from({length: serverCount}, () => []);
 
-// The items of each node, the times at which it received them, and the time at which each item was
-// first on a node.
+// The items of each node, and the times at which it received them.
 const storedItems = Array.from({length: serverCount}, () => new Set());
 const storeTimes = Array.from({length: serverCount}, () => []);
-const firstTimes = [];
 
 // For each item, its arrival at each node: [node, time, message or -1].
-const arrivals = new Map();
+const arrivals = new Map([...addRequests.keys()].map(value => [value, []]));
+const startOf = item => requestTimes[addRequests.get(item)] ?? arrivals.get(item)?.[0][1];
+const countNodes = arrived => arrived.filter(([node]) => !isService(node)).length;
 
 // The results of the reads from each node, if the report shows them: {t, shown, of}.
 const reads = Array.from({length: serverCount}, () => []);
@@ -137,6 +132,5 @@ const absenceAt = (node, t) => absences[node].find(each => each.start <= t && t 
 const nodeFaults = [];
 
 // The events and decisions of nodes: {t, end, node, what, peers, detail}. `what` is the name of a
-// log event. They come from the nodes' logs. If these do not contain suspects, the suspects are
-// derived from the messages, because a node probes its suspects.
+// log event.
 const notes = [];

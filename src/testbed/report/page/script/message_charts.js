@@ -27,8 +27,8 @@ const addRateChart = () => {
   if (isForeign) for (const kind of kinds) names[kind] = typesLike(KIND_COLOURS.indexOf(kind));
   const sums = rates.client.map((_, bin) => kinds.reduce((sum, kind) => sum + rates[kind][bin], 0));
   const maximum = Math.max(10, ...sums, ...rates.client) * 1.06;
-  const total = formatNumber(results.server_messages.total);
-  const perOperation = data.messages_per_op ? `, or ${data.messages_per_op} per operation` : '';
+  const uncounted = messageCount - results.server_messages.total;
+  const extra = uncounted > 0 ? ` The metrics leave out the ${formatNumber(uncounted)} of the testbed\u2019s extra checks.` : '';
 
   // The mean rate in a second. A bin may be shorter or longer than that.
   const rateInSecond = (kind, second) => {
@@ -40,7 +40,7 @@ const addRateChart = () => {
   addChart({
     title: 'Messages per second',
     about: [
-      `The areas show messages between nodes, by kind: ${total} in total${perOperation}.`,
+      `The areas show messages between nodes, by kind: ${formatNumber(messageCount)} in total.${extra}`,
       'The line shows client requests and replies, which bypass the network.',
     ].join(' '),
     legend: [...kinds.map(kind => ['area', names[kind], kind]), ['line', 'clients', 'client']],
@@ -87,19 +87,19 @@ const addBacklogChart = () => {
   const time = backlog.times[backlog.all.indexOf(maximum)];
   const at = t => {
     const index = upperBound(backlog.times, t) - 1;
-    return isHubcast ? [backlog.all[index], backlog.suspect[index]] : [backlog.all[index]];
+    return hasNodeLogs ? [backlog.all[index], backlog.suspect[index]] : [backlog.all[index]];
   };
   addChart({
     title: 'Backlog',
     about: [
-      `Unacknowledged ${ITEMS}, summed over all links.`,
+      `Unacknowledged ${ITEMS}, summed over the links of the tree.`,
       `The peak is ${formatNumber(maximum)}, at ${formatSeconds(time, 1)}.`,
-      isHubcast
-        ? 'A healthy neighbour may delay its acks by more than a second,'
-        : 'A value counts while it waits in a batch and until its ack arrives,',
+      hasQueues
+        ? 'A value counts while it waits in a batch and until its ack arrives,'
+        : 'Each counts from when it is sent until its ack arrives,',
       'so some backlog is normal under load. It should drain to zero afterwards.',
     ].join(' '),
-    legend: isHubcast
+    legend: hasNodeLogs
       ? [
           ['area', 'on healthy links', 'delta'],
           ['area', 'on suspect links', 'cut'],
@@ -133,11 +133,11 @@ const addBacklogChart = () => {
     },
     describe(t) {
       const [all, suspect] = at(t);
-      const share = isHubcast ? `, ${formatNumber(suspect)} of them on suspect links` : '';
+      const share = hasNodeLogs ? `, ${formatNumber(suspect)} of them on suspect links` : '';
       return `${formatSeconds(t, 1)}: ${plural(all, ITEM)} unacknowledged${share}`;
     },
     open: seek,
-    columns: ['second', 'unacknowledged', ...(isHubcast ? ['on suspect links'] : [])],
+    columns: ['second', 'unacknowledged', ...(hasNodeLogs ? ['on suspect links'] : [])],
     rows: () => seconds.map(second => [second, ...at(second * 1e6).map(count => formatNumber(count))]), // prettier-ignore
     points: binPoints,
   });

@@ -14,15 +14,8 @@ const messageDetails = i => {
     return [...parts, jsonText(messages.text[i]), ...log, ...items];
   }
   if (!isSegment(i)) {
-    const explanation =
-      messages.kind[i] === DIGEST
-        ? [
-            `A digest: a summary of all ${ITEMS} that ${from} has (have).`,
-            `${to} sends those that are not in it. Nodes exchange digests after a restart of either,`,
-            'and until the first message of a neighbour has arrived.',
-          ].join(' ')
-        : 'This is not a message of hubcast. The page shows its text.';
-    return [...parts, jsonText(messages.text[i]), paragraph(explanation)];
+    const digest = `A digest: a summary of the ${ITEMS} that ${from} has (have), from which ${to} can tell what ${from} lacks.`;
+    return [...parts, jsonText(messages.text[i]), paragraph(messages.kind[i] === DIGEST ? digest : '')];
   }
   parts.push(jsonText(messages.text[i]), fieldList(explainFields(i, from, to)));
   return messages.items[i].length ? [...parts, ...itemButtons(messages.items[i])] : parts;
@@ -33,8 +26,8 @@ const describeFate = i => {
   const to = nodeName(messages.dest[i]);
   if (fates[i] === UNDER_WAY) return 'Still in flight at the end.';
   if (fates[i] !== RECEIVED)
-    return `${to} does not receive it: ${describeDrop(i)} (at ${arrival}).`;
-  const delay = hasWaited(i) ? `: it waited until ${to} was back` : '';
+    return `${to} does not receive it: ${describeDrop(arrivalEvents[i])} (at ${arrival}).`;
+  const delay = hasWaited(arrivalEvents[i]) ? `: it waited until ${to} was back` : '';
   return `Received at ${arrival}, after ${formatMillis(arrivalTimes[i] - sendTimes[i])}${delay}.`;
 };
 
@@ -48,21 +41,23 @@ const explainFields = (i, from, to) => {
     last > first ? `These are the numbers ${first} to ${last}.` : `This is number ${first}.`;
   const isTreeLink = linkBetween(messages.src[i], messages.dest[i]) !== undefined;
   const explanations = {
-    type: isDelta ? explainDelta(i, to) : explainAck(i, to),
+    type: explainType(i, from),
+    cluster: 'The ID of the cluster, which keeps the logs of two clusters apart.',
     epoch: `The number of ${from}\u2019s incarnation. It is higher after each restart.`,
     peer: body.peer
       ? `The number of ${to}\u2019s incarnation, as far as ${from} knows it. If ${to} has restarted since, the numbers below do not count.`
       : `0, because ${from} has received no message from ${to} yet.`,
     offset: isDelta
       ? `The number of the first ${ITEM} in ${from}\u2019s stream to ${to}. ${numbers}`
-      : `The next number in ${from}\u2019s stream to ${to}. If ${to} has received less, something was lost.`,
-    values: `The ${ITEMS}, in the order in which ${from} received them.`,
+      : `The next number in ${from}\u2019s stream to ${to}.`,
+    values: `The ${ITEMS}, in stream order.`,
     ack: `All ${ITEMS} of ${to}\u2019s stream below this number have arrived.${isDelta ? ' This ack is piggybacked, so it costs no message.' : ''}`,
     una: `${to} needs no ${ITEM} of ${from}\u2019s stream below this number.`,
     ts: `The time on ${from}\u2019s clock, in microseconds. ${to} returns it as echo, and ${from} measures the round trip with it.`,
     echo: `The last ts from ${to}.`,
     held: 'How many milliseconds ago that ts arrived. This time is not part of the round trip.',
     waited: `How long the oldest ${ITEM} has waited since it was created, in milliseconds. 4294967296 means late: it was retransmitted, or held up by a failover.`,
+    end: `Where ${from}\u2019s stream ends, including all that ${to} was found to lack.`,
     need: `A version number. While it is odd, ${from} needs this backup link.`,
     group: `${from} is outside the root\u2019s group. This is the position of the first node in its own.`,
     joined: `The other groups that ${from} reaches over a bridge.`,
@@ -70,7 +65,9 @@ const explainFields = (i, from, to) => {
     adopted: `The nodes that have taken ${from}, or a node below it, as their backup hub.`,
     defer: 'For how long backup links should hold back large items, which a slow link may yet deliver, in milliseconds.',
     watch: `Another neighbour of ${from} may be missing an item, so ${to} checks now and then that ${from} is alive.`,
-    next: `The next slot: the time until ${from}\u2019s next batch is flushed, in milliseconds. Items that arrive before are part of this batch.`,
+    next: isDelta
+      ? `The next slot: items that reach ${from} within this many milliseconds are in time for its next batch.`
+      : 'A large message follows, and may take this many milliseconds to arrive.',
     every: 'The time between two slots after that, in milliseconds.',
     missing: `The gaps in ${to}\u2019s stream, as pairs of first and last number. Later ${ITEMS} have arrived. ${to} retransmits only the missing ones.`,
     probe: `${from} requests an immediate reply. A suspect receives nothing but probes until it replies.`,
@@ -78,11 +75,11 @@ const explainFields = (i, from, to) => {
   };
   const receiver = isTreeLink
     ? 'The receiver, a neighbour in the tree.'
-    : 'The receiver. This is a backup link, because a hub is not responding.';
+    : 'The receiver, which is not a neighbour in the tree.';
   const fields = Object.keys(body).map(name => {
     if (name === 'values') return [name, `[${messages.items[i].length}]`, explanations[name]];
     const value = Array.isArray(body[name]) ? JSON.stringify(body[name]) : body[name];
-    return [name, value, explanations[name]];
+    return [name, value, explanations[name] ?? ''];
   });
   return [['src', from, 'The sender.'], ['dest', to, receiver], ...fields];
 };
@@ -93,33 +90,25 @@ const explainFields = (i, from, to) => {
  */
 const explainStarFields = (i, from, to) => {
   const {offset, values, ack} = messages.body[i];
-  const repeats = messages.repeats[i];
-  const repeated = repeats
-    ? ` It also repeats ${plural(repeats, ITEM)} for which ${from} has no ack yet.`
-    : '';
-  const types = {
-    [DELTA]: `A delta with ${plural(values.length - repeats, `new ${ITEM}`)}.${repeated}`,
-    [RETRANSMISSION]: `A retransmission: ${from} has sent these ${ITEMS} before, and has no ack for them yet.`,
-    [ACK]: `A standalone ack: a delta without ${ITEMS}.`,
-  };
   const piggybacked = values.length && ack ? ' This ack is piggybacked, so it costs no message.' : '';
   return {
-    type: types[messages.kind[i]],
     offset: `${to} has acknowledged the first ${plural(offset, ITEM)} of ${from}\u2019s stream, so this message starts after them.`,
     values: values.length ? `The unacknowledged ${ITEMS}, in stream order.` : 'Nothing awaits an ack.',
     ack: `${from} has received the first ${plural(ack, ITEM)} of ${to}\u2019s stream.${piggybacked}`,
   };
 };
 
-const explainDelta = (i, to) =>
-  messages.kind[i] === RETRANSMISSION
-    ? `A retransmission: these ${ITEMS} were sent before. The ack is overdue, or ${to} reported a gap.`
-    : `New ${ITEMS}: all since the last delta, except those that came from ${to}.`;
-
-const explainAck = (i, to) =>
-  messages.kind[i] === HOLE_REPORT
-    ? `A message without ${ITEMS}, which reports a gap.`
-    : `A message without ${ITEMS}. It is sent if no other message goes to ${to} for the ack delay, or if a reply is due at once.`;
+/** @type {(i: number, from: string) => string} */
+const explainType = (i, from) => {
+  const repeats = messages.repeats[i];
+  const repeated = repeats ? ` It also repeats ${plural(repeats, ITEM)} for which ${from} has no ack yet.` : '';
+  return {
+    [DELTA]: `A delta with ${plural(messages.items[i].length - repeats, `new ${ITEM}`)}.${repeated}`,
+    [RETRANSMISSION]: `A retransmission: ${from} has sent these ${ITEMS} before, and has no ack for them yet.`,
+    [ACK]: `A standalone ack: a ${isStar ? 'delta' : 'message'} without ${ITEMS}.`,
+    [HOLE_REPORT]: `A message without ${ITEMS}, which reports a gap.`,
+  }[messages.kind[i]];
+};
 
 // Returns buttons that pick the items of a message.
 const itemButtons = items => {

@@ -4,7 +4,7 @@ const nodeDetails = node => {
   if (isForeign) return foreignNodeDetails(node);
   const {t} = state;
   const name = nodeName(node);
-  const [count, total] = [upperBound(storeTimes[node], t), upperBound(firstTimes, t)];
+  const [count, total] = [upperBound(storeTimes[node], t), upperBound(addTimes, t)];
   let role = `a leaf of ${nodeName(parentOf(node))}`;
   if (node === root) role = isStar ? 'the hub' : 'the root hub';
   else if (isHub(node)) role = 'a hub';
@@ -12,29 +12,26 @@ const nodeDetails = node => {
     const {end, acked, sent, received, isSuspect} = linkAt(linkBetween(node, other), t);
     const mark = element('span', {textContent: isSuspect ? 'suspect' : 'healthy'});
     if (isSuspect) [mark.style.color, mark.style.fontWeight] = ['var(--cut)', 600];
-    const numbers = [end - acked, acked, sent, received].map(number => formatNumber(number));
-    return [nodeName(other), ...numbers, ...(isHubcast ? [mark] : [])];
+    const numbers = [end - acked, acked, sent, ...(hasQueues ? [received] : [])];
+    return [nodeName(other), ...numbers.map(number => formatNumber(number)), ...(hasNodeLogs ? [mark] : [])];
   });
-  const source = hasNodeLogs
-    ? `They are derived from the messages, and the suspects are from ${name}\u2019s log.`
-    : 'They are derived from the messages.';
-  const meaning = hasNodeLogs
-    ? 'no reply came in time'
-    : 'a probe was sent, and no new ack has arrived since';
-  const suspects = isHubcast
-    ? ` suspect: ${meaning}, so the neighbour receives nothing but probes.`
-    : '';
   const holdings = showsReads
-    ? `By ${formatSeconds(t)} it has received ${formatNumber(count)} of ${plural(total, ITEM)}.`
-    : `At ${formatSeconds(t)} it holds ${formatNumber(count)} of ${plural(total, ITEM)}.`;
-  const columns = ['to', 'unacked', 'acked', 'sent', 'received', ...(isHubcast ? ['state'] : [])];
+    ? `These are its links at ${formatSeconds(t)}.`
+    : `At ${formatSeconds(t)} it holds ${formatNumber(count)} of ${plural(total, ITEM)}. These are its links.`;
+  const columns = ['to', 'unacked', 'acked', 'sent'];
   const explanation = paragraph(
-    `unacked: the ${ITEMS} without an ack. acked and sent: offsets in the stream to the neighbour. received: the neighbour\u2019s stream has arrived below this offset.${suspects}`,
+    `unacked: the ${ITEMS} ${hasQueues ? 'queued or ' : ''}sent, without an ack. acked and sent: offsets in the stream to the neighbour.`,
   );
+  const addColumn = (title, meaning) => {
+    columns.push(title);
+    explanation.append(` ${title}: ${meaning}.`);
+  };
+  if (hasQueues) addColumn('received', 'the neighbour\u2019s stream has arrived below this offset');
+  if (hasNodeLogs) addColumn('state', `suspect if ${name} has logged that no reply came in time`);
   explanation.style.marginTop = '8px';
   return [
     pickedHeading(`Node ${name}, ${role}`),
-    paragraph(`${holdings} These are its links at that time. ${source}${describeLastRead(node)}`),
+    paragraph(holdings + describeLastRead(node)),
     scrollingTable('links', columns, rows),
     explanation,
   ];
@@ -59,7 +56,7 @@ const foreignNodeDetails = node => {
 const describeLastRead = node => {
   const read = readAt(node, state.t);
   return read
-    ? ` Its last read, at ${formatSeconds(read.t)}, showed ${plural(read.shown, ITEM)} of the ${formatNumber(read.of)} that clients had sent before.`
+    ? ` Its last read, at ${formatSeconds(read.t)}, showed ${plural(read.shown, ITEM)}. Clients had added ${formatNumber(read.of)} by then.`
     : '';
 };
 
@@ -70,8 +67,7 @@ const itemDetails = item => {
     const reason = data.has_all_lines ? '' : ' (see what it left out, above)';
     return [pickedHeading(`${capitalize(ITEM)} ${item}`), paragraph(`This page has no such ${ITEM}${reason}.`)]; // prettier-ignore
   }
-  const [origin, start] = own[0];
-  const name = nodeName(origin);
+  const [start, count, request] = [startOf(item), countNodes(own), addRequests.get(item)];
   const rows = own.map(([node, t, message]) => {
     let source = isNumbered ? 'created here, or first seen here' : 'its client';
     if (message >= 0) {
@@ -82,22 +78,24 @@ const itemDetails = item => {
   });
   const table = scrollingTable('spread', ['after', 'node', 'source'], rows);
   own.forEach(([, t], k) => table.querySelectorAll('tbody tr')[k].classList.toggle('later', t > state.t)); // prettier-ignore
-  const beginning = isNumbered
-    ? `${itemText(item)}. First seen at ${name} at ${formatSeconds(start)}.`
-    : `A client sent it to ${name} at ${formatSeconds(start)}.`;
-  const nodes =
-    (own.length === serverCount ? 'all ' : `${own.length} of `) + plural(serverCount, 'node');
-  const time = own.length > 1 ? ` after ${formatMillis(own.at(-1)[1] - start)}` : '';
-  const spread = data.has_unseen_arrivals
+  const beginning =
+    request === undefined
+      ? `${itemText(item)}. First seen at ${nodeName(own[0][0])} at ${formatSeconds(start)}.`
+      : `A client sent it to ${nodeName(requests.node[request])} at ${formatSeconds(start)}.`;
+  const nodes = (count === nodeCount ? 'all ' : `${count} of `) + plural(nodeCount, 'node');
+  const time = count > 1 ? ` in ${formatMillis(own.findLast(([node]) => !isService(node))[1] - start)}` : '';
+  const spread = lacksArrivals
     ? 'The testbed can read only some of the messages, so the table may lack arrivals.'
-    : `It is on ${nodes}${time}.`;
+    : `It reached ${nodes}${time}${data.has_all_lines ? '' : ', as far as this report goes'}.`;
+  const lacking = finalReads.flatMap((read, node) => (read.has(item) ? [] : [node]));
+  const final = lacking.length ? ` It is not in the final read of ${listNodes(lacking)}.` : '';
   const measured = isNumbered ? undefined : latencies.find(each => each.item === item);
   const latency = measured
     ? ` Its stable latency for clients is ${formatMillis(measured.latency)}.`
     : '';
   return [
     pickedHeading(`${capitalize(ITEM)} ${item}`, seekButton('go to its start', start)),
-    paragraph(`${beginning} ${spread}${latency}`),
+    paragraph(`${beginning} ${spread}${final}${latency}`),
     table,
   ];
 };

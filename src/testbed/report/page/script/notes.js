@@ -22,13 +22,6 @@ const listNodes = nodes => {
   return shown.length < nodes.length ? `${names} and ${nodes.length - 5} more` : names;
 };
 
-// Describes the end of a suspicion. After a recovery, the node probes its other suspects, too.
-const describeHealthy = ({peers, otherSuspects}, node, names) => {
-  const text = `${node} marks ${names} as healthy: ${peers.length < 2 ? 'it' : 'they'} answered`;
-  if (!otherSuspects) return text;
-  return `${text}, so ${node} probes its other ${plural(otherSuspects, 'suspect')}, too`;
-};
-
 // The time that the network takes, and the promise, from a log line such as `within=400
 // network=402`.
 const comparePromise = detail => {
@@ -40,7 +33,7 @@ const comparePromise = detail => {
 const NOTE_TEXTS = {
   __proto__: null,
   suspect: (note, node, peers) => `${node} marks ${peers} as suspect: no reply in time`,
-  healthy: describeHealthy,
+  healthy: (note, node, peers) => `${node} marks ${peers} as healthy`,
   'stand-in': (note, node, peers) =>
     (Math.min(...note.peers) < note.node
       ? `${node} uses ${peers} as its backup hub`
@@ -69,22 +62,17 @@ const describeNote = note => {
   return hasDetail ? `${text} (${note.detail})` : text;
 };
 
-const countOtherSuspects = note =>
-  suspectsAt(note.node, note.t).filter(other => !note.peers.includes(other)).length;
-
 // Sorts the notes, and joins the same notes of a node about several neighbours, if they are at most
 // 20 ms apart.
 {
   const latest = new Map();
   const joined = [];
   for (const note of notes.sort((a, b) => a.t - b.t)) {
-    if (note.what === 'healthy') note.otherSuspects = countOtherSuspects(note);
     const key = note.node + note.what;
     const last = latest.get(key);
     if (last && note.peers.length && note.t - last.end <= 20000) {
       last.end = note.t;
       if (!last.peers.includes(note.peers[0])) last.peers.push(note.peers[0]);
-      last.otherSuspects = note.otherSuspects;
     } else {
       latest.set(key, note);
       joined.push(note);
@@ -96,12 +84,10 @@ const countOtherSuspects = note =>
 const noteTimes = Float64Array.from(notes, note => note.t);
 
 // The batches that have departed to leaves.
-const departures = isForeign
-  ? []
-  : directionsToLeaves
-      .flatMap(direction => direction.batches)
-      .filter(batch => !batch.isLost)
-      .sort((a, b) => a.end - b.end);
+const departures = directionsToLeaves
+  .flatMap(direction => direction.batches)
+  .filter(batch => !batch.isLost)
+  .sort((a, b) => a.end - b.end);
 const describeBatch = ({node, start, end, count, isForLeaves, isLost, peers}) => {
   const name = nodeName(node);
   const hold = end - start >= 1000 ? ', held for up to ' + formatMillis(end - start) : '';
@@ -124,9 +110,9 @@ const slotTimes = announcedSlots.map(list =>
     .sort((a, b) => a - b),
 );
 
-// The decisions, to which the arrow keys lead: departures, notes and faults. The decisions of another
-// program are not known, so its messages take their place. `event` is the index of the event of a
-// fault or a message.
+// The decisions, to which the arrow keys lead: departures, notes and faults. Where few are known,
+// messages take their place. `event` is the index of the event of a fault or a message.
+const stepsByMessage = isForeign || (!hasQueues && !results.faults.length);
 const decisions = [
   ...departures.map(batch => ({
     t: batch.end,
@@ -142,7 +128,7 @@ const decisions = [
     // The note of a start is among the notes.
     .filter(({event}) => {
       const kind = events.kind[event];
-      return (kind >= CUT && kind !== START) || (isForeign && kind === SEND);
+      return (kind >= CUT && kind !== START) || (stepsByMessage && kind === SEND);
     }),
 ].sort((a, b) => a.t - b.t);
 const decisionTimes = Float64Array.from(decisions, each => each.t);

@@ -16,10 +16,12 @@ const addRow = (table, row) => {
   for (const name in table) table[name].push(row[name]);
 };
 
-const events = table('t kind index');
+const events = table('t kind index line'); // An arrival or a drop keeps its line.
 // `repeats` is how many of a delta's items were sent before.
 const messages = table('id text body src dest kind type items repeats');
-const requests = table('text answer id node client type value shown');
+// `reply` is the message that matches the request, and `answer` the text of any reply.
+const requests = table('text answer reply id node client type value shown isDelayed');
+const dequeued = new Set(lines.filter(({event}) => event === 'dequeue').map(({id}) => id));
 const recordedCuts = [];
 const nodeChanges = []; // {kind, nodes} of each kill, start, pause and resume
 const logEvents = []; // {t, node, what, peer, detail}; `what` is `log` for a line without an event
@@ -34,13 +36,12 @@ const mistakes = [];
 const isNumbered = !data.has_integers;
 const itemTexts = [];
 const itemNumbers = new Map();
-// The items that only one node needs, each with this node.
-const addressees = new Map();
+let hasPackets = false; // whether some items are packets of the replicated log
 const clip = (text, length = 80) => (text.length > length ? text.slice(0, length) + ' ...' : text);
 const numberItem = item => {
   const text = typeof item === 'string' ? item : JSON.stringify(item);
   if (!itemNumbers.has(text)) {
-    if (Number.isInteger(item?.to)) addressees.set(itemTexts.length, item.to);
+    hasPackets ||= Number.isInteger(item?.to);
     itemNumbers.set(text, itemTexts.length);
     itemTexts.push(clip(text));
   }
@@ -64,7 +65,7 @@ const waiting = new Map(); // the requests without an answer, by client and msg_
 const streamEnds = new Map(); // by sender, receiver and incarnation of the sender
 const killCounts = data.names.map(() => 0); // by node
 
-const addEvent = (t, kind, index) => addRow(events, {t, kind, index});
+const addEvent = (t, kind, index, line) => addRow(events, {t, kind, index, line});
 
 // Adds a message from a client, to a client, or between two servers. `text` is its JSON text.
 const addMessage = (t, id, {src, dest, body}, text) => {
@@ -74,7 +75,7 @@ const addMessage = (t, id, {src, dest, body}, text) => {
       serverIndices.set(name, data.names.push(name) - 1);
   // A node can write a client's name into `src`.
   if (isClient(src) && (isClient(dest) || typeof body.type !== 'string')) return;
-  if (isClient(src)) return addRequest(t, src, dest, body, text);
+  if (isClient(src)) return addRequest(t, src, dest, body, text, dequeued.has(id));
   if (isClient(dest)) return addReply(t, src, dest, body, text);
   const values = body.values ?? [];
   const ownItems = () => (isNumbered ? values.map(numberItem) : values);
@@ -130,39 +131,45 @@ const kindOf = ({type, missing, values = []}, repeats) => {
   return repeats === values.length ? RETRANSMISSION : DELTA;
 };
 
+const typeName = type => (typeof type === 'string' ? clip(type) : 'no type');
 const typeIndex = type => {
-  const name = typeof type === 'string' ? clip(type) : 'no type';
+  const name = typeName(type);
   if (!messageTypes.includes(name)) messageTypes.push(name);
   return messageTypes.indexOf(name);
 };
 
-const addRequest = (t, src, dest, {type, msg_id: id, message, element}, text) => {
+const addRequest = (t, src, dest, {type, msg_id: id, message, element}, text, isDelayed) => {
   const index = requests.id.length;
   waiting.set(src + ' ' + JSON.stringify(id), index);
   addEvent(t, REQUEST, index);
   const value = [message, element].find(Number.isInteger) ?? -1;
   const [client, node] = [+src.slice(1), serverIndices.get(dest)];
-  addRow(requests, {text, answer: '', id, node, client, type, value, shown: -1});
+  addRow(requests, {text, answer: '', id, node, client, type, value, shown: -1, isDelayed});
 };
 
-const addReply = (t, src, dest, body, text) => {
-  const {in_reply_to: id, count} = body;
-  if (!Number.isInteger(id)) return addUselessReply(t, src, dest, body, text);
+// The recording replaces all fields of a long reply with a count. Its text must show that.
+const addReply = (t, src, dest, body, recorded) => {
+  const {type, in_reply_to: id, count, ...others} = body;
+  const isShortened = data.long_field && Number.isInteger(count) && !Object.keys(others).length;
+  const gap = () => `"${data.long_field}":\u2039${plural(count, 'item')}, not shown\u203A`;
+  const text = isShortened ? recorded.replace(`"count":${count}`, gap) : recorded;
+  if (!Number.isInteger(id)) return addUselessReply(t, src, dest, text);
   const request = waiting.get(dest + ' ' + id);
   if (!waiting.delete(dest + ' ' + id)) return;
   requests.answer[request] = text;
-  if (Number.isInteger(count)) requests.shown[request] = count;
+  requests.reply[request] = {src, dest, type, code: body.code};
+  if (isShortened && !isNumbered) requests.shown[request] = count;
   addEvent(t, REPLY, request);
 };
 
 // The first reply without `in_reply_to` to each type of request is a mistake. The client still
 // waits.
-const addUselessReply = (t, src, dest, body, text) => {
+const addUselessReply = (t, src, dest, text) => {
   const request = requests.client.lastIndexOf(+dest.slice(1));
   if (waiting.get(dest + ' ' + JSON.stringify(requests.id[request])) !== request) return;
   requests.answer[request] = text;
   const isKnown = mistakes.some(each => requests.type[each[3]] === requests.type[request]);
-  const mistake = `${src} answers ${dest} without in_reply_to: ${clip(JSON.stringify(body))}`;
+  const mistake = `${src} answers ${dest} without an integer in_reply_to: ${clip(text, 120)}`;
   if (!isKnown) mistakes.push([t, mistake, -1, request]);
 };
 
@@ -187,7 +194,7 @@ const addLine = line => {
   if (event === 'kill') for (const node of nodes) killCounts[node]++;
   if (event === 'send') addMessage(t, id, message, text.slice(text.indexOf('"message":') + 10, -1));
   else if (event === 'recv' || event === 'drop') {
-    if (messageIndices.has(id)) addEvent(t, EVENTS.indexOf(event), messageIndices.get(id));
+    if (messageIndices.has(id)) addEvent(t, EVENTS.indexOf(event), messageIndices.get(id), line);
   } else if (event === 'cut') addEvent(t, CUT, recordedCuts.push({kind, pairs}) - 1);
   else if (event === 'heal') addEvent(t, HEAL, recordedCuts.length - 1);
   else if (nodes) addEvent(t, EVENTS.indexOf(event), nodeChanges.push({kind, nodes}) - 1);

@@ -2,7 +2,9 @@
 
 const REQUEST_MEANINGS = {
   broadcast: 'It adds a value, which must reach all nodes.',
-  read: 'It requests all values that the node has.',
+  read: isNumbered ? 'It requests the current value.' : 'It requests all values that the node has.',
+  write: 'It sets the value of a key.',
+  cas: 'It changes the value of a key, if that is the expected one.',
   init: 'It contains the name of the node, and those of all nodes.',
   topology: 'It suggests neighbours.' + (isHubcast ? ' hubcast ignores them.' : ''),
   stats: 'It requests the counters of the node\u2019s links.',
@@ -33,9 +35,10 @@ const requestDetails = i => {
     const name = type === 'add' ? 'element' : 'message';
     fields.push([name, requests.value[i], 'The value that must reach all nodes.']);
   }
+  const timeout = timeouts[i] ? ` The client gave up at ${formatSeconds(timeouts[i])}.` : '';
   const parts = [
     pickedHeading(`Client ${client}: ${type}`, seekButton('go there', requestTimes[i])),
-    paragraph(`Sent at ${formatSeconds(requestTimes[i])}. ${describeOutcome(i)}`),
+    paragraph(`Sent at ${formatSeconds(requestTimes[i])}. ${describeOutcome(i)}${timeout}`),
     jsonText([requests.text[i], requests.answer[i]].join('\n').trim()),
     ...logAfter(requests.node[i], requestEvents[i]),
     fieldList(fields),
@@ -56,6 +59,6 @@ const describeOutcome = i => {
     return `The reply came after ${formatMillis(replyTimes[i] - requestTimes[i])}${shown}.`;
   }
   return requests.answer[i]
-    ? 'The reply has no in_reply_to, so the client still waits.'
-    : 'There was no reply.';
+    ? 'The reply has no integer in_reply_to, so the client still waits.'
+    : 'This report has no reply with its msg_id as in_reply_to.';
 };

@@ -6,7 +6,7 @@ const KIND_SIGNS = ['\u25CF', '\u25CB', '\u25C6', '\u25CF', '\u25BD', '\u25A0'];
 // The fate of a message at the end of the run.
 const UNDER_WAY = 0;
 const RECEIVED = 1;
-const DROPPED = 2; // at its destination: the link is cut, or the node is down or paused
+const DROPPED = 2; // the link is cut, or the node is down or paused
 const LOST = 3; // by the network
 
 const messageCount = messages.id.length;
@@ -30,7 +30,8 @@ const typeLooks = typeCounts.map((count, type) => {
 const typesLike = kind => messageTypes.filter((_, type) => typeLooks[type] === kind).join(', ');
 // Returns the kind whose colour and shape a message has.
 const lookOf = i => (isForeign ? typeLooks[messages.type[i]] : messages.kind[i]);
-const kindName = i => (isForeign ? messageTypes[messages.type[i]] : KIND_NAMES[messages.kind[i]]);
+const kindName = i =>
+  messages.kind[i] === OTHER ? typeName(messages.body[i].type) : KIND_NAMES[messages.kind[i]];
 // Whether the message is a delta or an ack of hubcast or the star.
 const isSegment = i => !isForeign && ![OTHER, DIGEST].includes(messages.kind[i]);
 
@@ -46,9 +47,10 @@ events.kind.forEach((kind, event) => {
 
 // Whether the items in the messages are known.
 const hasItems = !isForeign || itemsByLine.size > 0;
+const lacksArrivals = data.has_unseen_arrivals || (isForeign && data.lacks_traces);
 
 // The clients' requests.
-const requestTimes = new Float64Array(requests.node.length);
+const requestTimes = Float64Array.from(requestEvents, event => events.t[event]);
 const replyTimes = new Float64Array(requests.node.length).fill(Infinity);
 // The types of the load. The testbed itself sends the other ones: init, topology and stats.
 const LOAD_REQUESTS = Object.keys(results.operations);
@@ -56,7 +58,31 @@ const [FIRST_REQUEST] = LOAD_REQUESTS;
 // The type that adds a value. It is empty if the items are not integers.
 const ADD_REQUEST = isNumbered ? '' : FIRST_REQUEST;
 
-const ITEM = data.item;
+// When each request's client gave up, if it did.
+const timeouts = [];
+for (const [client, t] of unpackList(data.timeouts))
+  if (data.has_all_lines || t <= events.t.at(-1))
+    timeouts[requests.client.lastIndexOf(client, upperBound(requestTimes, t - 1) - 1)] = t;
+
+// Each node's final read of a set, if it has one: {t, has}.
+const finalReads = [];
+for (const [node, t, ranges] of unpackList(data.final_reads)) {
+  const has = value => ranges[upperBound(ranges, value, ([first]) => first) - 1]?.[1] >= value;
+  finalReads[node] = {t, has};
+}
+
+// The request that adds each value. A value counts as added if it was acknowledged or read, since
+// the nodes need not keep any other.
+const addRequests = new Map();
+for (const [i, type] of requests.type.entries()) if (type === ADD_REQUEST) addRequests.set(requests.value[i], i);
+const isAcknowledged = i => requests.reply[i]?.type === `${ADD_REQUEST}_ok`;
+const lostValues = new Set(results.lost);
+const isAdded = ([value, i]) =>
+  (isAcknowledged(i) && !timeouts[i]) || lostValues.has(value) || finalReads.some(read => read.has(value));
+const addTimes = [...addRequests].filter(isAdded).map(([, i]) => requestTimes[i]);
+
+// What messages carry. The results are about `data.item`, which packets such as votes are not.
+const ITEM = hasPackets ? 'item' : data.item;
 const ITEMS = ITEM + 's';
 const capitalize = text => text[0].toUpperCase() + text.slice(1);
 const itemText = item => itemTexts[item] ?? String(item);
@@ -95,5 +121,12 @@ const centre = isForeign ? (neighbours[trafficHub]?.length > 1 ? trafficHub : -1
 const isHub = node => node === centre || (!isForeign && neighbours[node].length > 1);
 
 // Whether a node is filled by what its reads return, rather than by what it has received. The two
-// can differ in a star that fails the run, or whose nodes restart empty.
-const showsReads = isForeign || (isStar && (data.outcome !== 'PASS' || killCounts.some(Boolean)));
+// can differ if the run fails, a node restarts, or one item replaces another.
+const showsReads = isForeign || isNumbered || data.outcome !== 'PASS' || killCounts.some(Boolean);
+
+// Whether the messages show what waits inside a node. The star queues each new value for its other
+// neighbours. The full node does just that only with a set's values, and while all is well.
+const isHealthy =
+  events.kind.every(kind => [SEND, RECEIVE, REQUEST, REPLY].includes(kind)) &&
+  messages.src.every((src, i) => neighbours[src].includes(messages.dest[i]));
+const hasQueues = isStar || (isHubcast && !isNumbered && isHealthy);

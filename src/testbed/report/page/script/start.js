@@ -3,20 +3,21 @@
 // Returns a moment with many messages: just after the hub has sent a batch to its leaves, a second
 // after the first value or 250 ms after the first cut.
 const findBusyMoment = () => {
-  const start = cuts.length ? cuts[0].start + 250000 : (firstTimes[0] ?? 0) + 1e6;
+  const start = cuts.length ? cuts[0].start + 250000 : (firstItemTime ?? 0) + 1e6;
   let [best, maximum] = [start, 0];
   const stop = upperBound(sendTimes, start + 5e5);
   for (let i = upperBound(sendTimes, start); i < stop; i++) {
     const count = i - upperBound(sendTimes, sendTimes[i] - 5001);
     if (count > maximum) [best, maximum] = [sendTimes[i], count];
   }
-  return best + data.latency * 0.45;
+  // Halfway along their links, the messages would hide the marks of a cut.
+  return best + data.latency * (cuts.length ? 0.28 : 0.45);
 };
 
 showResults();
 if (quantiles || results.item) addLatencyChart();
 addRateChart();
-if (!isForeign) addBacklogChart();
+if (!isForeign && arrivals.size) addBacklogChart();
 adaptTexts();
 showTreeLegend();
 showDiagramLegend();
@@ -43,8 +44,6 @@ window.hubcast = {
   absences,
   departures,
   slotTimes,
-  directionsToHub,
-  directionsToLeaves,
   messageCount,
   messageKinds: messages.kind,
   itemsOf: message => messages.items[message],

@@ -136,7 +136,7 @@ const describeTree = flightCount => {
   const {t, suspectLinks, backupHubs, hub} = state;
   const cut = cutAt(t);
   const parts = [`${plural(flightCount, 'message')} in flight`];
-  if (!isForeign || ADD_REQUEST) parts.unshift(`${plural(upperBound(firstTimes, t), ITEM)} so far`);
+  if (ADD_REQUEST) parts.unshift(`${plural(upperBound(addTimes, t), ITEM)} so far`);
   if (cut) {
     const directions = plural(cut.pairs.size, 'direction') + (isForeign ? '' : ' of the tree');
     parts.push(`partition ${cut.kind} with ${directions} cut`);

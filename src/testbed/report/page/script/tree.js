@@ -77,7 +77,7 @@ const drawTree = () => {
   drawSuspectLinks();
   drawNodes();
   drawTreeMessages();
-  if (isTalk && !isForeign) drawWaitingItems();
+  if (isTalk && hasQueues) drawWaitingItems();
   drawRequests();
   drawCorners();
 };
@@ -118,13 +118,23 @@ const drawBarAcross = (a, b, size) => {
   const [barX, barY] = [(-dy / length) * size, (dx / length) * size];
   c.lineWidth = 2.5;
   drawLine(c, middleX + barX, middleY + barY, middleX - barX, middleY - barY);
+
+  // If only one direction is cut, an arrowhead runs into the bar: 1 from `a`, and -1 from `b`.
+  const side = tree.cut.pairs.has(pairKey(a, b)) - tree.cut.pairs.has(pairKey(b, a));
+  const [tailX, tailY] = [middleX + barY * side * 1.6, middleY - barX * side * 1.6];
+  for (const wing of [-0.8, 0.8]) drawLine(c, middleX, middleY, tailX + barX * wing, tailY + barY * wing);
 };
+
+const standIns = notes.filter(({what}) => what === 'stand-in');
 
 // Backup links are arcs, so that no edge of the tree hides them.
 const drawBackupLinks = () => {
   const {c, x, y, t} = tree;
   const links = backupLinksAt(t);
-  state.backupHubs = [...new Set(links.map(([hub]) => hub))];
+  // The other backup links are bridges.
+  const isChosen = ([hub, node]) =>
+    standIns.some(note => note.t <= t && note.node === node && note.peers.includes(hub));
+  state.backupHubs = [...new Set(links.filter(isChosen).map(([hub]) => hub))];
   c.strokeStyle = colours.delta;
   c.lineWidth = 1.4;
   for (const [a, b] of links) {
@@ -180,15 +190,22 @@ const isCutOff = node => {
   return false;
 };
 
+/** @type {(node: number, hasArrived: boolean) => boolean} A node may lose what has reached it. */
+const keepsPickedItem = (node, hasArrived) => {
+  const read = finalReads[node];
+  if (read) return read.has(state.item) && (hasArrived || read.t <= tree.t);
+  return hasArrived && !data.wrong_items?.includes(itemText(state.item));
+};
+
 // The part of a node that is filled. It is the share of the items that the node has or, for another
 // program, that its last read has shown. If an item is picked, it is all or nothing.
 const fillLevel = (node, arrival) => {
-  if (tree.arrived) return arrival ? 1 : 0;
+  if (tree.arrived) return keepsPickedItem(node, Boolean(arrival)) ? 1 : 0;
   if (showsReads) {
     const read = readAt(node, tree.t);
     return read?.of ? read.shown / read.of : 0;
   }
-  const total = upperBound(firstTimes, tree.t);
+  const total = upperBound(addTimes, tree.t);
   return total ? upperBound(storeTimes[node], tree.t) / total : 0;
 };
 
@@ -255,12 +272,12 @@ const fillNode = (node, level) => {
 // arrived. For another program, it is the result of the last read.
 const numberAtNode = (node, arrival) => {
   const {t, arrived} = tree;
+  if (arrived) return arrival ? '+' + Math.round((arrival[1] - startOf(state.item)) / 1000) : '';
   if (showsReads) {
     const read = readAt(node, t);
     return read?.shown || read?.of ? `${read.shown}/${read.of}` : '';
   }
-  if (arrived) return arrival ? '+' + Math.round((arrival[1] - arrived[0][1]) / 1000) : '';
-  const missing = upperBound(firstTimes, t) - upperBound(storeTimes[node], t);
+  const missing = upperBound(addTimes, t) - upperBound(storeTimes[node], t);
   return missing > 0 ? '\u2212' + missing : '';
 };
 
@@ -329,10 +346,10 @@ const drawTreeMessages = () => {
 // Returns the position of a message, and how far its loss has progressed: 0 to 1.
 const messagePosition = flight => {
   const {x, y, t, rim} = tree;
-  const [i, , fate] = flight;
+  const [i, , fate, event] = flight;
   const [src, dest] = [messages.src[i], messages.dest[i]];
   const end = flightEnd(flight);
-  const time = end === Infinity || hasWaited(i) ? Math.max(data.latency, 1) : end - sendTimes[i];
+  const time = end === Infinity || hasWaited(event) ? Math.max(data.latency, 1) : end - sendTimes[i];
   let progress = Math.min(1, (t - sendTimes[i]) / time);
   let lossProgress = 0;
   if (fate === LOST) {
@@ -436,11 +453,12 @@ const drawRequests = () => {
   c.globalAlpha = 1;
 };
 
-// Returns the lines that explain the numbers beside the nodes. A picked item has its own.
+// Returns the lines that explain the numbers beside the nodes, or the fill for a picked item.
 const explainNumbers = () => {
-  if (!showsReads) return tree.arrived ? [] : [`\u2212N: ${ITEMS} that`, 'the node is missing'];
+  if (tree.arrived) return finalReads.length ? ['filled: it has arrived, and', 'is in the final read'] : [];
+  if (!showsReads) return [`\u2212N: ${ITEMS} that`, 'the node is missing'];
   const hasReads = reads.some(list => list.length);
-  return hasReads ? ['N/M: the last read returned', `N of the M ${ITEMS} sent`] : [];
+  return hasReads ? ['N/M: the last read returned', `N of the M ${ITEMS} added`] : [];
 };
 
 // Writes the partition and the key to the numbers into the left corner, and the hub's batch or the
@@ -464,13 +482,13 @@ const drawCorners = () => {
   if (arrivals.has(state.item)) {
     setFont(c, textSize(13), 600);
     c.fillStyle = colours.delta;
-    const count = (data.has_unseen_arrivals ? 'at least ' : '') + arrived.length;
-    c.fillText(`${ITEM} ${state.item}: on ${count} of ${plural(serverCount, 'node')}`, right, top);
+    const count = (lacksArrivals ? 'at least ' : '') + countNodes(arrived);
+    c.fillText(`${ITEM} ${state.item} has reached ${count} of ${plural(nodeCount, 'node')}`, right, top);
     setFont(c, textSize(12));
     c.fillStyle = colours.soft;
     const start = isNumbered ? '+ ms since its first message' : '+ ms since its client sent it';
     c.fillText(start, right, top + (isTalk ? 22 : 17));
-  } else if (!isForeign && serverCount > 1) {
+  } else if (hasQueues && serverCount > 1) {
     state.hub = describeHub();
     setFont(c, textSize(12.5));
     c.fillStyle = colours.soft;
