@@ -28,6 +28,7 @@ mod replay;
 mod star;
 #[path = "../support/star_edit.rs"]
 mod star_edit;
+mod statements;
 mod story;
 mod strange;
 mod streams;

@@ -44,11 +44,6 @@ pub fn check_message_selection(page: &mut Page) {
         "the page shows the JSON of the message",
         "!!json.src && !!json.dest && ['delta', 'ack'].includes(json.body.type) || json",
     );
-    page.check_none(
-        "each field of the message is explained",
-        "['src', 'dest', ...Object.keys(json.body)].filter(name => !all('.fields dt').some(term =>
-           term.textContent.startsWith(name + ':') && term.nextSibling.textContent.length > 8))",
-    );
     page.save_full_page("efficient-message");
     page.eval(
         "const first = all('#underway button')[0];

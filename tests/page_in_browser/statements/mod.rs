@@ -1,0 +1,17 @@
+//! Compares what both pages say with the recording, on random runs and stories.
+
+mod report;
+
+use crate::page::Page;
+use crate::test_size::{full_or_reduced, seeds};
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_pages_say_only_what_the_recording_shows() {
+    let page = &mut Page::start();
+    for seed in seeds(full_or_reduced("200", "40")) {
+        println!("\nSEEDS={seed}-{} ./run.sh test-long statements", seed + 1);
+        report::check(page, seed);
+    }
+    page.finish();
+}
