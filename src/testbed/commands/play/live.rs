@@ -56,7 +56,7 @@ struct Shared {
     /// Whether the latest run has ended. Until then it accepts steps, once its nodes are ready.
     has_ended: bool,
     /// Why the run ended.
-    failure: String,
+    failure: Option<Failure>,
     /// The story for the next run.
     next: Option<String>,
 }
@@ -165,7 +165,11 @@ impl Live {
         let now = shared
             .started
             .map_or(0, |started| started.elapsed().as_micros());
-        let (runs, failure) = (shared.runs, string(&shared.failure));
+        let (runs, failure) = (shared.runs, shared.failure.as_ref());
+        let death = failure.filter(|it| it.kind == FailureKind::Died);
+        let dead = list(death.and_then(|it| it.node).map(|node| node.to_string()));
+        let failure = string(failure.map_or("", |it| &it.text));
+
         let (next, lines) = if run.is_none_or(|run| run == runs) {
             self.read_recording(first)
         } else {
@@ -175,7 +179,7 @@ impl Live {
 
         let (lines, logs) = (list(lines), self.logs(time));
         format!(
-            r#""now":{now},"run":{runs},"next":{next},"failure":{failure},"lines":{lines},"logs":{logs}"#
+            r#""now":{now},"run":{runs},"next":{next},"failure":{failure},"dead":{dead},"lines":{lines},"logs":{logs}"#
         )
     }
 
@@ -254,7 +258,7 @@ impl Live {
         shared.has_ended = true;
         if failure.kind == FailureKind::SessionEnded {
             // The next run follows at once.
-            shared.failure.clear();
+            shared.failure = None;
             return;
         }
 
@@ -264,7 +268,7 @@ impl Live {
                 break;
             }
         }
-        shared.failure = failure.text;
+        shared.failure = Some(failure);
     }
 
     /// Starts the nodes, and runs `story` and then the user's `steps` until the run ends.
@@ -285,7 +289,7 @@ impl Live {
         let mut nodes = job::start_nodes(&options, &path, &self.dir)?;
         shared.started = Some(std::time::Instant::now());
         shared.runs += 1;
-        shared.failure.clear();
+        shared.failure = None;
         drop(shared);
 
         let ended = run_live(&options, &mut nodes, recording, steps);

@@ -34,7 +34,40 @@ pub struct Sentence {
     pub timing: Timing,
     /// Whether this row marks a fault in a message timeline.
     pub is_fault: bool,
+    pub topic: Topic,
     pub words: String,
+}
+
+/// What a transcript's sentence says, as far as the playground needs it as data.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Topic {
+    /// A story's `say`.
+    Caption,
+    /// A client's request with this value, or else a read.
+    Request(RequestStage, Option<i64>),
+    /// The sending or arrival of a message. `note` can be appended to another wording of that.
+    Message {
+        note: String,
+    },
+    /// A node's decision to send its next message to `peer`, with the `note` for that message.
+    Decision {
+        peer: usize,
+        note: String,
+    },
+    /// The closing summary, and whether the nodes would have gone on sending.
+    Summary {
+        is_active: bool,
+    },
+    Other,
+}
+
+/// How far a client's request has got.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum RequestStage {
+    Sent,
+    /// Its node, which was down, has restarted and receives it.
+    Dequeued,
+    Replied,
 }
 
 impl Sentence {
@@ -46,6 +79,7 @@ impl Sentence {
             message: None,
             timing: Timing::OnTime,
             is_fault: false,
+            topic: Topic::Other,
             words,
         }
     }

@@ -7,7 +7,7 @@ use hubcast::event::{Awaited, Direction, Event, SyncCause};
 use hubcast::link::ResendCause;
 
 use super::packet::has_items;
-use super::{HUB, LaneMark, Style, Tracer, cluster};
+use super::{HUB, LaneMark, Style, Topic, Tracer, cluster};
 use crate::support::words::plural;
 
 impl Tracer<'_> {
@@ -21,6 +21,7 @@ impl Tracer<'_> {
             if matches!(event, Event::Departs(Direction::Leaves)) {
                 self.describe_flush(node);
             }
+            self.describe_decision(node, event, &events);
             if let Some(words) = self.describe_event(node, event, &events) {
                 self.line(Style::Plain, &[(node, LaneMark::Event)], &words);
             }
@@ -41,11 +42,36 @@ impl Tracer<'_> {
         }
     }
 
+    /// Adds a sentence if `event` is a decision to send a gap report, a retransmission or a digest.
+    fn describe_decision(&mut self, node: usize, event: &Event, turn: &[Event]) {
+        let (peer, action, note) = match event {
+            Event::Hole(peer, missing, _) => {
+                let note = format!(": offset {missing} is missing and overdue");
+                (peer, format!("reports a gap to {peer}"), note)
+            }
+            Event::Resent(peer, offset, items) => {
+                let (action, note) = self.describe_resend(node, peer, *offset, *items, turn);
+                (peer, action, note)
+            }
+            Event::SyncCause(peer, cause) => {
+                let note = format!(" ({})", describe_sync_cause(*cause, peer));
+                (peer, format!("sends {peer} its digest"), note)
+            }
+            _ => return,
+        };
+
+        let words = format!("n{node} {action}{note}");
+        let peer = cluster::index(peer).unwrap_or_default();
+        let (topic, marks) = (Topic::Decision { peer, note }, [(node, LaneMark::Event)]);
+        self.line_about(topic, None, Style::Plain, &marks, &words);
+    }
+
     /// Describes a log event, such as "n0 marks n3 as suspect: no ack for 1.61 s". Returns `None`
-    /// for events that cannot happen in a scripted run, or that the node's messages already show.
+    /// for decisions to send, and for events that cannot happen in a scripted run, or that the
+    /// node's messages already show.
     ///
     /// `turn` holds every event from the same turn, because a node logs the reason for a suspicion
-    /// or a retransmission as a separate event.
+    /// as a separate event.
     pub(super) fn describe_event(
         &self,
         node: usize,
@@ -64,23 +90,12 @@ impl Tracer<'_> {
                 format!("{name} marks {peer} as healthy: it replied, so queued items are sent")
             }
 
-            // Dropped messages: the receiver reports a gap, and the sender retransmits. A node that
-            // cannot reach its hub sends its items through another node, the backup hub.
-            Event::Hole(peer, missing, _) => {
-                format!("{name} reports a gap to {peer}: offset {missing} is missing and overdue")
-            }
-            Event::Resent(peer, offset, items) => {
-                self.describe_resend(node, peer, *offset, *items, turn)
-            }
+            // A node that cannot reach its hub sends its items through another, the backup hub.
             Event::StandIn(peer) => describe_backup_link(node, peer),
 
             // Restarts and catching up.
             Event::Restarted(peer) => {
                 format!("{name} detects a restart of {peer}: its epoch is higher than before")
-            }
-            Event::SyncCause(peer, cause) => {
-                let reason = describe_sync_cause(*cause, peer);
-                format!("{name} sends {peer} its digest ({reason})")
             }
             Event::Restored(items, epoch) => {
                 format!(
@@ -110,8 +125,8 @@ impl Tracer<'_> {
         })
     }
 
-    /// Says that `node` retransmits `items` items to `peer`, and why. The reason is taken from the
-    /// other events of the `turn`. If `peer` is a suspect, the retransmission is called a probe.
+    /// Words a retransmission of `items` items to `peer`, as an action and a note with the reason,
+    /// which the other events of the `turn` give. If `peer` is a suspect, it is called a probe.
     ///
     /// ```text
     /// n0 retransmits 1 item to n4, from offset 0 (n4 reported a gap)
@@ -124,15 +139,15 @@ impl Tracer<'_> {
         offset: u64,
         items: usize,
         turn: &[Event],
-    ) -> String {
-        let name = cluster::name(node);
+    ) -> (String, String) {
         let peer_index = cluster::index(peer).unwrap_or_default();
         let cause = find_resend_cause(turn, peer).unwrap_or_default();
 
         if self.is_suspect(node, peer_index) {
             let reason = describe_cause(cause, peer);
             let next = self.describe_next_probe(node, peer, cause);
-            return format!("{name} probes {peer} from offset {offset} ({reason}){next}");
+            let action = format!("probes {peer} from offset {offset}");
+            return (action, format!(" ({reason}){next}"));
         }
 
         let is_recovery = |event: &Event| matches!(event, Event::Healthy(to) if to == peer);
@@ -146,7 +161,8 @@ impl Tracer<'_> {
             describe_cause(cause, peer)
         };
         let items = plural(items, "item");
-        format!("{name} retransmits {items} to {peer}, from offset {offset} ({reason})")
+        let action = format!("retransmits {items} to {peer}, from offset {offset}");
+        (action, format!(" ({reason})"))
     }
 
     /// Returns a clause such as "; next probe in 0.25 s", to follow a probe with this `cause`. It

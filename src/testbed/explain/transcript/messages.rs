@@ -5,7 +5,9 @@ use hubcast::link::Link;
 use hubcast::workload::json_set::{JsonBroadcast, Value};
 
 use super::packet::{Packet, read_packet};
-use super::{Cause, Fate, Kind, LaneMark, Style, Tracer, Transfer, TransferEnd, cluster, text};
+use super::{
+    Cause, Fate, Kind, LaneMark, Style, Topic, Tracer, Transfer, TransferEnd, cluster, text,
+};
 use crate::nodes::Host;
 use crate::support::failure::Failure;
 use crate::world::network::{MessageFault, Timing};
@@ -24,8 +26,11 @@ impl Tracer<'_> {
             } else {
                 ""
             };
-            let words = format!("n{dest} receives {}{delay}{known}", packet.description);
-            self.describe_arrival(&packet, packet.style, LaneMark::Received, &words);
+            let note = format!("{delay}{known}");
+            let words = format!("n{dest} receives {}{note}", packet.description);
+            let marks = [(src, LaneMark::Sender), (dest, LaneMark::Received)];
+            let topic = Topic::Message { note };
+            self.line_about(topic, Some(&packet), packet.style, &marks, &words);
         }
 
         self.cause = Cause::Message {
@@ -39,7 +44,7 @@ impl Tracer<'_> {
         self.end_transfer(packet, Fate::Dropped);
         let (dest, message) = (packet.dest, &packet.description);
         let words = format!("n{dest} does not receive {message}: {reason}");
-        self.describe_arrival(packet, Style::Dropped, LaneMark::Dropped, &words);
+        self.describe_undelivered(packet, Style::Dropped, LaneMark::Dropped, &words);
     }
 
     /// Describes a message that is queued until its node is back up.
@@ -49,16 +54,16 @@ impl Tracer<'_> {
             self.transfer(&packet).queued = Some(self.last_event);
             let (dest, message) = (packet.dest, &packet.description);
             let words = format!("n{dest} is down, so this is queued: {message}");
-            self.describe_arrival(&packet, packet.style, LaneMark::Queued, &words);
+            self.describe_undelivered(&packet, packet.style, LaneMark::Queued, &words);
             self.packets.insert((id, timing), packet);
         }
     }
 
-    /// Adds a sentence about a message's arrival, with an arrow from its sender to `mark`.
-    fn describe_arrival(&mut self, packet: &Packet, style: Style, mark: LaneMark, words: &str) {
+    /// Adds a sentence about a dropped or queued message, with an arrow from its sender to `mark`.
+    fn describe_undelivered(&mut self, packet: &Packet, style: Style, mark: LaneMark, words: &str) {
         if packet.is_narrated() {
             let marks = [(packet.src, LaneMark::Sender), (packet.dest, mark)];
-            self.line_for_message(Some(packet), style, &marks, words);
+            self.line_about(Topic::Other, Some(packet), style, &marks, words);
         }
     }
 
@@ -163,10 +168,9 @@ impl Tracer<'_> {
 
         // `find_reason` compares this message with the earlier ones on its link, so it must run
         // before `remember_sending` adds this message to them.
-        let mut words = format!("n{src} sends n{} {}", packet.dest, packet.description);
-        if let Some(reason) = self.find_reason(&packet) {
-            words += &format!(" ({reason})");
-        }
+        let reason = self.find_reason(&packet);
+        let note = reason.map_or(String::new(), |reason| format!(" ({reason})"));
+        let mut words = format!("n{src} sends n{} {}{note}", packet.dest, packet.description);
         self.remember_sending(&packet);
 
         words += text::announce(fault, "; the network drops it");
@@ -178,7 +182,14 @@ impl Tracer<'_> {
         };
         // In a run of the replicated log, a link's bare acks and digests get no sentence.
         if packet.is_narrated() {
-            self.line_for_message(Some(&packet), style, &[(src, LaneMark::Sent)], &words);
+            let marks = [(src, LaneMark::Sent)];
+            self.line_about(
+                Topic::Message { note },
+                Some(&packet),
+                style,
+                &marks,
+                &words,
+            );
         }
 
         if is_lost {

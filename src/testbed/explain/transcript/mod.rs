@@ -43,7 +43,7 @@ use hubcast::time::Instant;
 use hubcast::workload::json_set::JsonBroadcast;
 
 use crate::explain::causes::LaneMark;
-use crate::explain::causes::diagram::Sentence;
+use crate::explain::causes::diagram::{RequestStage, Sentence, Topic};
 use crate::nodes::simulation::Simulation;
 use crate::nodes::{Host, NodeState, cluster};
 use crate::recording::writer::Recording;
@@ -389,7 +389,8 @@ impl Tracer<'_> {
             text::describe_values(self.story, &self.accepted, is_down, has_value)
         };
         let words = format!("{reason} after {messages}: {result}");
-        self.line(Style::Bold, &[], &words);
+        let is_active = !is_idle;
+        self.line_about(Topic::Summary { is_active }, None, Style::Bold, &[], &words);
     }
 
     fn values(&self, node: usize) -> &IntervalSet {
@@ -407,12 +408,13 @@ impl Tracer<'_> {
 
     /// Adds a sentence, with a mark on the lane of each node in `marks`.
     fn line(&mut self, style: Style, marks: &[(usize, LaneMark)], words: &str) {
-        self.line_for_message(None, style, marks, words);
+        self.line_about(Topic::Other, None, style, marks, words);
     }
 
-    /// Adds a sentence, optionally linked to a message.
-    fn line_for_message(
+    /// Adds a sentence about a `topic`, optionally linked to a message.
+    fn line_about(
         &mut self,
+        topic: Topic,
         packet: Option<&Packet>,
         style: Style,
         marks: &[(usize, LaneMark)],
@@ -424,6 +426,7 @@ impl Tracer<'_> {
             message: packet.map(|it| it.index),
             timing: packet.map_or(Timing::OnTime, |it| it.timing),
             is_fault: false,
+            topic,
             words: words.into(),
         };
         self.transcript.add(self.story, style, sentence);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{LaneMark, Style, Tracer};
+use super::{LaneMark, RequestStage, Style, Topic, Tracer};
 use crate::story::Action;
 
 impl Tracer<'_> {
@@ -12,7 +12,7 @@ impl Tracer<'_> {
             Action::Broadcast(node, value) | Action::Send(node, value) => {
                 self.describe_request(*node, *value);
             }
-            Action::Say(text) => self.line(Style::Bold, &[], text),
+            Action::Say(text) => self.line_about(Topic::Caption, None, Style::Bold, &[], text),
             _ => {
                 let (nodes, has_journal) = (self.story.nodes, self.story.has_journals);
                 if let Some((node, words)) = describe_fault(step, nodes, has_journal, &self.cut) {
@@ -36,7 +36,14 @@ impl Tracer<'_> {
             self.queued_values.insert(value);
         }
         let words = format!("a client sends n{node} the {item} {value}{reply}");
-        self.line(Style::Plain, &[(node, LaneMark::Client)], &words);
+        let topic = Topic::Request(RequestStage::Sent, Some(value));
+        self.line_about(
+            topic,
+            None,
+            Style::Plain,
+            &[(node, LaneMark::Client)],
+            &words,
+        );
     }
 }
 

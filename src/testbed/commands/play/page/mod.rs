@@ -9,7 +9,7 @@ use crate::commands::stories::list_items;
 use crate::commands::story_ending::Notes;
 use crate::explain::causes;
 use crate::explain::causes::LaneMark;
-use crate::explain::causes::diagram::Sentence;
+use crate::explain::causes::diagram::{RequestStage, Sentence, Topic};
 use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::{Files, Recorded};
 use crate::report::page::{escape_for_script, list, script, string};
@@ -135,17 +135,37 @@ pub fn run_as_json(files: &Files, sentences: &[Sentence], max_bytes: Option<u64>
     format!(r#"{{"lines":{lines},"sentences":{sentences}}}"#)
 }
 
-/// Returns a line of the transcript as JSON. `message` is a zero-based index into the messages
-/// between nodes.
+/// Returns a line of the transcript as JSON: `Line` in `basics.js`.
 fn sentence_as_json(sentence: &Sentence) -> String {
     let at = sentence.at.as_micros();
     let mark = sentence.mark().map_or(' ', LaneMark::symbol);
     let message = sentence.message.map_or("null".into(), |n| n.to_string());
     let is_copy = sentence.timing.is_copy();
-    let words = string(&sentence.words);
+    let node = sentence.node().map_or("null".into(), |n| n.to_string());
+    let (topic, words) = (topic_as_json(&sentence.topic), string(&sentence.words));
     format!(
-        r#"{{"at":{at},"mark":"{mark}","message":{message},"isCopy":{is_copy},"words":{words}}}"#
+        r#"{{"at":{at},"mark":"{mark}","node":{node},"message":{message},"isCopy":{is_copy},"words":{words}{topic}}}"#
     )
+}
+
+/// Returns the optional members of a `Line`, each after a comma.
+fn topic_as_json(topic: &Topic) -> String {
+    match topic {
+        Topic::Caption => r#","isSay":true"#.into(),
+        Topic::Request(stage, value) => {
+            let event = match stage {
+                RequestStage::Sent => "send",
+                RequestStage::Dequeued => "recv",
+                RequestStage::Replied => "reply",
+            };
+            let value = value.map_or("null".into(), |it| it.to_string());
+            format!(r#","request":{{"event":"{event}","value":{value}}}"#)
+        }
+        Topic::Message { note } => format!(r#","note":{}"#, string(note)),
+        Topic::Decision { peer, note } => format!(r#","sendsTo":{peer},"note":{}"#, string(note)),
+        Topic::Summary { is_active } => format!(r#","isActive":{is_active}"#),
+        Topic::Other => String::new(),
+    }
 }
 
 /// Returns what the page needs to know about a story: `Story` in `basics.js`.

@@ -13,7 +13,7 @@ use hubcast::time::Instant;
 use super::exchanges::list_kinds;
 use super::{Exchanges, Focus, body, count_kinds, key_of};
 use crate::explain::causes::LaneMark;
-use crate::explain::causes::diagram::Sentence;
+use crate::explain::causes::diagram::{Sentence, Topic};
 use crate::recording::reader::{
     self, Completion, Message, Operation, Outage, Partition, Party, Passage, Recorded,
 };
@@ -67,6 +67,7 @@ pub fn describe_message(
         message: Some(index),
         timing: Timing::OnTime,
         is_fault: false,
+        topic: Topic::Other,
         words,
     }
 }

@@ -17,7 +17,7 @@ use super::events::{Delta, ONE_INSTANT};
 use super::stream::Stream;
 use super::{Flush, Narrator};
 use crate::explain::transcript::text::{announce, describe_delta};
-use crate::explain::transcript::{Fate, Kind, LaneMark, Transfer, TransferEnd};
+use crate::explain::transcript::{Fate, Kind, LaneMark, Topic, Transfer, TransferEnd};
 use crate::support::terminal::Style;
 use crate::support::words::{duration, list};
 use crate::world::network::{DropReason, MessageFault, Timing};
@@ -32,7 +32,7 @@ impl Narrator<'_> {
 
         // The sentence and `batch_start` need the stream as it was before `send` updates it.
         let stream = self.streams.entry((src, dest)).or_default();
-        let (kind, mut words) = explain_sending(delta, stream);
+        let (kind, note) = explain_sending(delta, stream);
         let batch_start = stream.batch_start;
         stream.send(delta);
 
@@ -44,13 +44,19 @@ impl Narrator<'_> {
         }
         self.begin_transfer(index, kind);
 
+        let contents = notation(delta);
+        let mut words = match kind {
+            Kind::Retransmission => format!("n{src} retransmits {contents} to n{dest}{note}"),
+            _ => format!("n{src} sends n{dest} {contents}{note}"),
+        };
         words += announce(delta.fault, "; it is dropped");
         let style = match delta.fault {
             Some(MessageFault::Lose) => Style::Dropped,
             _ => style_of(delta),
         };
         let marks = [(src, LaneMark::Sent)];
-        self.add(style, &marks, Some((index, Timing::OnTime)), words);
+        let topic = Topic::Message { note };
+        self.add_about(topic, style, &marks, Some((index, Timing::OnTime)), words);
     }
 
     /// Whether the sending of the delta at `index` has been described.
@@ -77,7 +83,7 @@ impl Narrator<'_> {
         self.transcript.flushes.insert((node, now));
         let wait = duration(now - batch_start);
         let words = format!("n{node} flushes the batch after {wait}");
-        self.add(Style::Plain, &[(node, LaneMark::Flush)], None, words);
+        self.add(Style::Plain, &[(node, LaneMark::Flush)], words);
     }
 
     /// Adds a sentence about the arrival of the delta at `index`, with notes on what the delta
@@ -114,9 +120,11 @@ impl Narrator<'_> {
         notes.extend(self.describe_ack(delta, &acked));
 
         let contents = timing.describe(&notation(delta));
-        let words = format!("n{dest} receives {contents}") + &parenthesize(&notes);
+        let note = parenthesize(&notes);
+        let words = format!("n{dest} receives {contents}{note}");
         let marks = [(src, LaneMark::Sender), (dest, LaneMark::Received)];
-        self.add(style_of(delta), &marks, Some((index, timing)), words);
+        let topic = Topic::Message { note };
+        self.add_about(topic, style_of(delta), &marks, Some((index, timing)), words);
 
         if is_taken {
             self.add_values(dest, &delta.values, Some(src), self.now.time);
@@ -155,7 +163,8 @@ impl Narrator<'_> {
         let contents = timing.describe(&notation(delta));
         let words = format!("n{dest} is down, so this is queued: {contents}");
         let marks = [(src, LaneMark::Sender), (dest, LaneMark::Queued)];
-        self.add(style_of(delta), &marks, Some((index, timing)), words);
+        let arrival = Some((index, timing));
+        self.add_about(Topic::Other, style_of(delta), &marks, arrival, words);
     }
 
     pub(super) fn describe_drop(&mut self, index: usize, timing: Timing, reason: DropReason) {
@@ -172,7 +181,8 @@ impl Narrator<'_> {
         let contents = timing.describe(&notation(delta));
         let words = format!("n{dest} does not receive {contents}: {reason}");
         let marks = [(src, LaneMark::Sender), (dest, LaneMark::Dropped)];
-        self.add(Style::Dropped, &marks, Some((index, timing)), words);
+        let arrival = Some((index, timing));
+        self.add_about(Topic::Other, Style::Dropped, &marks, arrival, words);
     }
 
     /// Says which of a delta's values are new to its receiver, unless they all are.
@@ -234,8 +244,8 @@ impl Narrator<'_> {
     }
 }
 
-/// Returns whether a delta has new values, only retransmitted values or only an ack, and a sentence
-/// about its sending. `stream` is the sender's state just before it sends the delta.
+/// Returns whether a delta has new values, only retransmitted values or only an ack, and the note
+/// on its sending. `stream` is the sender's state just before it sends the delta.
 ///
 /// ```text
 /// n1 sends n0 [11 12] at offset 1, ack 2 (11 awaits an ack)
@@ -243,7 +253,7 @@ impl Narrator<'_> {
 /// n0 sends n1 ack 3 (alone, after waiting 1000 ms)
 /// ```
 fn explain_sending(delta: &Delta, stream: &Stream) -> (Kind, String) {
-    let Delta { src, dest, .. } = *delta;
+    let src = delta.src;
     let (kind, mut notes) = match stream.split_resent(delta) {
         ([], []) => (Kind::Ack, explain_ack(delta, stream)),
         (_, []) => (Kind::Retransmission, explain_retransmission(delta, stream)),
@@ -262,12 +272,7 @@ fn explain_sending(delta: &Delta, stream: &Stream) -> (Kind, String) {
         notes.push(format!("n{src} has not received {lacking}"));
     }
 
-    let contents = notation(delta);
-    let words = match kind {
-        Kind::Retransmission => format!("n{src} retransmits {contents} to n{dest}"),
-        _ => format!("n{src} sends n{dest} {contents}"),
-    };
-    (kind, words + &parenthesize(&notes))
+    (kind, parenthesize(&notes))
 }
 
 /// The notes on a delta without values.

@@ -5,7 +5,7 @@ use hubcast::json::Json;
 use super::Narrator;
 use super::events::Exchange;
 use crate::explain::causes::ending::{describe_read, quote_reply};
-use crate::explain::transcript::LaneMark;
+use crate::explain::transcript::{LaneMark, RequestStage, Topic};
 use crate::recording::reader::{Completion, Message};
 use crate::support::terminal::Style;
 use crate::support::words::duration;
@@ -21,9 +21,9 @@ impl Narrator<'_> {
 
         if self.run.is_down_at(node, self.now) {
             let words = format!("{request}; n{node} is down and does not reply");
-            return self.add(Style::Plain, &[(node, LaneMark::Client)], None, words);
+            return self.add_request(exchange, RequestStage::Sent, words);
         }
-        self.describe_receipt(exchange, request);
+        self.describe_receipt(exchange, RequestStage::Sent, request);
     }
 
     /// Describes the arrival of a request that has waited for its node to restart.
@@ -33,7 +33,7 @@ impl Narrator<'_> {
             Some(value) => format!("n{node} receives the queued value {value} from its client"),
             None => format!("n{node} receives the queued read from its client"),
         };
-        self.describe_receipt(exchange, request);
+        self.describe_receipt(exchange, RequestStage::Dequeued, request);
     }
 
     /// Describes a reply that did not come promptly.
@@ -42,12 +42,18 @@ impl Narrator<'_> {
         let wait = duration(self.now.time - exchange.operation.begun.time);
         let reply = describe_reply(exchange, reply);
         let words = format!("{wait} after the {request} was sent, {reply}");
+        self.add_request(exchange, RequestStage::Replied, words);
+    }
+
+    /// Adds a sentence about a request that has reached this `stage`.
+    fn add_request(&mut self, exchange: Exchange<'_>, stage: RequestStage, words: String) {
+        let topic = Topic::Request(stage, find_value(exchange));
         let marks = [(exchange.node, LaneMark::Client)];
-        self.add(Style::Plain, &marks, None, words);
+        self.add_about(topic, Style::Plain, &marks, None, words);
     }
 
     /// Completes the sentence about a request that its node receives now, and acts on the request.
-    fn describe_receipt(&mut self, exchange: Exchange<'_>, mut words: String) {
+    fn describe_receipt(&mut self, exchange: Exchange<'_>, stage: RequestStage, mut words: String) {
         let (node, value) = (exchange.node, find_value(exchange));
         self.describe_sent_before_input(node, value.as_slice(), None);
 
@@ -56,7 +62,7 @@ impl Narrator<'_> {
             Some(_) if exchange.is_reply_late() => {}
             Some(reply) => words += &format!("; {}", describe_reply(exchange, reply)),
         }
-        self.add(Style::Plain, &[(node, LaneMark::Client)], None, words);
+        self.add_request(exchange, stage, words);
 
         // The node has made its promise even if the client gave up waiting for it.
         let is_acknowledged = exchange.reply.is_some_and(|it| it.kind() == "broadcast_ok");

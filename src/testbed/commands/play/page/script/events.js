@@ -5,8 +5,7 @@ const MAX_EVENTS = 60;
 const POLL_PATIENCE = 3000;
 
 /** @type {(sentence?: Sentence) => boolean} */
-const isSay = sentence =>
-  Boolean(sentence?.isCaption) && story.captions.some(([, text]) => text === sentence?.words);
+const isSay = sentence => Boolean(sentence?.isSay);
 
 /** The story's captions, up to the event on screen. */
 const captionsSoFar = () => run.sentences.slice(0, currentEvent() + 1).filter(isSay);

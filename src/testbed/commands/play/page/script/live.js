@@ -73,7 +73,7 @@ const isEcho = text =>
   );
 
 /** @type {(answer: any) => void} */
-const addNews = ({now, lines, next, logs, failure}) => {
+const addNews = ({now, lines, next, logs, failure, dead}) => {
   clockOffset = Math.max(clockOffset, now / 1000 - performance.now());
   if (!isRestarting) addLines(lines);
   if (lines.length) sortByTime(run.sentences);
@@ -88,8 +88,7 @@ const addNews = ({now, lines, next, logs, failure}) => {
   // A node died and took the run with it. The next step starts a new run.
   showError(failure, true);
   [hasEnded, isFollowing, isPlaying, t] = [true, false, false, run.end];
-  const dead = failure.match(/^n(\d+) died/)?.[1];
-  if (dead) run.outages.push({t: run.end, node: Number(dead), isDown: true});
+  for (const node of dead) run.outages.push({t: run.end, node, isDown: true});
 };
 
 const poll = async () => {

@@ -122,7 +122,11 @@ const describeEnd = () => {
   if (dead)
     return afterShortfalls(`The recording stops here. Restart ${nameOf(dead.to)} to continue.`);
 
-  const isCutShort =
-    story.steps.some(({kind}) => kind === 'end') || undelivered.some(({fate}) => fate === '');
-  return isCutShort ? afterShortfalls('The recording stops here.') : describeSilence();
+  if (story.steps.some(({kind}) => kind === 'end'))
+    return afterShortfalls('The recording stops here.');
+
+  const isSending = run.isActive || undelivered.some(({fate}) => fate === '');
+  return isSending
+    ? afterShortfalls('The recording stops here, but the nodes are still sending.')
+    : describeSilence();
 };

@@ -6,30 +6,22 @@
  */
 const EVENT_OF_MARK = {o: 'send', '*': 'recv', x: 'drop', '~': 'queue'};
 
-/** @type {[string, RegExp][]} A request's events, and the transcript's lines about them. */
-const REQUEST_LINES = [
-  ['send', /^a client sends n(\d+)/],
-  ['recv', /^n(\d+) receives the queued \w+ (-?\d+)/],
-  ['reply', /^n(\d+) replies to its client: (-?\d+)/],
-];
-
 /**
- * The request that a line of the transcript is about, and the key of its event.
- * @type {(words: string, told: Set<string | undefined>) => Partial<Sentence>}
+ * The request that a line of the transcript is about, if any, and the key of its event.
+ * @type {(line: Line, told: Set<string | undefined>) => Partial<Sentence>}
  */
-const findRequest = (words, told) => {
-  for (const [event, pattern] of REQUEST_LINES) {
-    const [, node, value] = words.match(pattern) ?? [];
-    const request = run.requests.find(
-      each =>
-        each.node === Number(node) &&
-        (!value || String(each.value) === value) &&
-        (event !== 'recv' || each.isQueued) &&
-        !told.has(eventKey(event, each.id)),
-    );
-    if (request) return {request, key: eventKey(event, request.id)};
-  }
-  return {};
+const findRequest = (line, told) => {
+  if (!line.request) return {};
+
+  const {event, value} = line.request;
+  const request = run.requests.find(
+    each =>
+      each.node === line.node &&
+      (value === null ? !isValueRequest(each) : each.value === value) &&
+      (event !== 'recv' || each.isQueued) &&
+      !told.has(eventKey(event, each.id)),
+  );
+  return request ? {request, key: eventKey(event, request.id)} : {};
 };
 
 /**
@@ -52,11 +44,11 @@ const findStepEvents = () => {
   });
 };
 
-/** @type {(lines: Recording['sentences'], events: (Moment | undefined)[]) => void} */
+/** @type {(lines: Line[], events: (Moment | undefined)[]) => void} */
 const addTranscript = (lines, events) => {
   /**
    * Decisions to send, by time and link. The message replaces its decision.
-   * @type {Map<string, Sentence>}
+   * @type {Map<string, {sentence: Sentence, note: string}>}
    */
   const decisions = new Map();
   const [sent, told] = [sentMessages(), new Set()];
@@ -64,27 +56,27 @@ const addTranscript = (lines, events) => {
     ['kill', 'start', 'cut', 'heal'].includes(story.steps[index].kind),
   );
 
-  for (const {at, mark, message: index, isCopy, words} of lines) {
+  for (const line of lines) {
+    const {at, mark, node, message: index, isCopy, isSay, sendsTo, note = '', words} = line;
     const first = index === null ? undefined : sent[index];
     const message = first && isCopy ? copyOf(first) : first;
     /** @type {Sentence} */
-    const sentence = {at: at / 1000, message, isCaption: mark === ' ', words};
+    const sentence = {at: at / 1000, message, isCaption: mark === ' ', isSay, words};
     if (message) sentence.key = eventKey(EVENT_OF_MARK[mark], message.id);
-    if (mark === '@') Object.assign(sentence, findRequest(words, told));
+    Object.assign(sentence, findRequest(line, told));
     told.add(sentence.key);
 
     // In real time, the transcript has a cut when it was due, and the recording a moment later.
     const fault = mark === '#' && faults.shift();
     if (fault) [sentence.key, fault.t] = [fault.key, sentence.at];
 
-    const decided = message ? null : words.match(DECISION_TO_SEND);
-    if (decided) decisions.set([at, decided[1], decided[2]].join(), sentence);
+    if (sendsTo !== undefined) decisions.set([at, node, sendsTo].join(), {sentence, note});
     if (message) {
       const key = [at, message.from, message.to].join();
       const decision = mark === 'o' ? decisions.get(key) : undefined;
       if (decision && decisions.delete(key))
-        run.sentences.splice(run.sentences.lastIndexOf(decision), 1);
-      sentence.words = rewordTranscript(message, mark, decision?.words ?? words);
+        run.sentences.splice(run.sentences.lastIndexOf(decision.sentence), 1);
+      sentence.words = rewordTranscript(message, mark, decision?.note ?? note);
     }
     run.sentences.push(sentence);
   }
@@ -125,6 +117,7 @@ const loadRun = ({lines, sentences}) => {
   if (!lines.some(line => line.event === 'begin')) run.zero = 0;
   addLines(lines);
   run.sleeps = findSleeps(lines);
+  run.isActive = sentences.at(-1)?.isActive ?? false;
 
   const events = findStepEvents();
   addTranscript(sentences, events);

@@ -199,22 +199,13 @@ const describeDropReason = ({to, fate}) =>
 const describeDrop = message =>
   `${nameMessage(message)} never reaches ${nameOf(message.to)}: ${describeDropReason(message)}`;
 
-/** A line of the transcript that gives the reason for the next message between two nodes. */
-const DECISION_TO_SEND = /^n(\d+) (?:sends|probes|retransmits .*? to|reports a gap to) n(\d+)/;
-
 /**
  * Rewords a line of the transcript, which describes messages in wire notation.
- * @type {(message: Message, mark: string, words: string) => string}
+ * @type {(message: Message, mark: string, note: string) => string}
  */
-const rewordTranscript = (message, mark, words) => {
-  // The transcript gives the node's reason in parentheses. For the log, they name a relayed item's
-  // receiver.
-  const reason =
-    run.workload === 'kafka'
-      ? ''
-      : (words.match(/ \(.*\)(; next probe.*)?|: offset .*/)?.[0] ?? '');
+const rewordTranscript = (message, mark, note) => {
   if (mark === 'x') return describeDrop(message);
   if (mark === '~') return `${nameOf(message.to)} is down, so ${nameMessage(message)} is queued`;
-  if (mark !== 'o') return describeArrival(message) + reason;
-  return describeSending(message) + reason + describeMishap(message);
+  if (mark !== 'o') return describeArrival(message) + note;
+  return describeSending(message) + note + describeMishap(message);
 };
