@@ -255,6 +255,15 @@ pub fn list_events<'a>(
         events.extend(rows.map(|(at, row)| (at, Event::Logged(row))));
     }
 
+    // After an `end`, the nodes run on until the final reads, on which the summary rests.
+    let requests = events
+        .iter()
+        .filter(|(_, it)| matches!(it, Event::Request(_)));
+    let final_read = run.operations.get(requests.count());
+    if let Some(read) = final_read.filter(|_| story.has_end()) {
+        events.retain(|(at, _)| *at <= read.begun);
+    }
+
     // Simultaneous events go in the order in which they were recorded. The sort is stable, so a
     // step stays ahead of whatever it causes.
     events.sort_by_key(|(at, _)| (at.time, at.index));
