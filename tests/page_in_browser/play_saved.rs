@@ -1,9 +1,10 @@
-//! Checks that every control of a saved playground page does something.
+//! Checks the layout and the controls of a saved playground page.
 
 use std::fs;
 
-use crate::page::{DIR, Page, WIDE};
+use crate::page::{DIR, LAPTOP, Page, WIDE};
 use crate::play::{close_session, open_session};
+use crate::streams::{TOUR, open_story};
 
 /// Uses each control on offer at the start, in the middle and at the end of the recording. Lists
 /// those that neither change the page nor download a file, or that only show an error. The log takes
@@ -51,6 +52,20 @@ fn open_export(page: &mut Page, args: &str, story: &str) {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
+fn the_saved_tour_has_room_for_its_table_and_its_events() {
+    let page = &mut Page::start();
+    open_story(page, "saved-tour", TOUR, "star");
+    page.resize(LAPTOP);
+    page.check(
+        "a laptop shows the whole table, and ten lines of events",
+        "goTo(run.end);
+         drawn().then(() => $('values').scrollHeight <= $('values').clientHeight + 1 && $('log').clientHeight > 180)",
+    );
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
 fn every_control_of_a_saved_page_does_something() {
     let page = &mut Page::start();
     page.resize(WIDE);
@@ -64,7 +79,8 @@ fn every_control_of_a_saved_page_does_something() {
     );
     page.check(
         "the page says how to get the file that its commands name",
-        "$('continue').innerText === 'testbed play --story my.story --bin flood' && $('downloaded').checkVisibility()",
+        "all('#source summary')[0].click();
+         $('continue').innerText === 'testbed play --story my.story --bin flood' && $('downloaded').checkVisibility()",
     );
     page.save_viewport("play-exported");
     page.check_none("broadcast: no control is idle", IDLE_CONTROLS);

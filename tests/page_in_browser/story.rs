@@ -37,7 +37,8 @@ pub fn check_story(page: &mut Page) {
     );
     page.check(
         "the page names the command that continues the story",
-        "$('continue').innerText === './run.sh play --story my.story' || $('continue').innerText",
+        "all('#source summary')[0].click();
+         $('continue').innerText === './run.sh play --story my.story' || $('continue').innerText",
     );
     page.eval("follow('#t=1.5')");
     page.check("a link leads to a moment", "t === 1500 || t");

@@ -34,6 +34,7 @@ const start = async () => {
   setUpPlayback();
   if (DATA.run) {
     editor.readOnly = true;
+    $('source').removeAttribute('open');
     $('downloaded').hidden = !DATA.commands.needsDownload;
     loadRun(DATA.run);
     if (DATA.verdict) {
