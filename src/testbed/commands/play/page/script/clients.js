@@ -10,6 +10,7 @@
  * @property {boolean} isQueued Whether its node was down, and reads it only after a restart.
  * @property {string} kind
  * @property {any} value What it gives the node.
+ * @property {any[]} valuesBefore What its node had when it was sent.
  * @property {number} delta
  * @property {any[][]} txn
  * @property {Moment} [confirmed] When the node acknowledged it.
@@ -87,9 +88,9 @@ const itemsOf = ({value}) => (value === '?' ? [] : [value]);
  */
 const addRequest = (at, id, client, node, body) => {
   const [value, words] = describeRequest(body, node) ?? [];
-  const isWhyRead = value === '?' && client >= CLIENTS * run.nodes;
-  if (isWhyRead) return false;
-  if (!words) return true;
+  const isTestbedRead = value === '?' && (run.isOver || client >= CLIENTS * run.nodes);
+  if (isTestbedRead) return false;
+  if (!words) return !run.isOver;
 
   const key = eventKey('send', id);
   const request = {
@@ -100,6 +101,7 @@ const addRequest = (at, id, client, node, body) => {
     body,
     isQueued: isDown(node, asOf(at)),
     value,
+    valuesBefore: lastSnapshot(node, asOf(at)).values,
     kind: body.type,
     delta: body.type === 'add' ? Number(body.delta) : 0,
     txn: body.type === 'txn' ? body.txn : [],
@@ -127,15 +129,16 @@ const addInput = (node, input, body) => {
     ack: undefined,
   });
   const numbers = new Set(content.match(/(?<!\w)-?\d+/g)?.map(toInteger));
+
+  // The warm-up's values are small, so later on a sequence number could be mistaken for one.
+  const warm = run.warmValues.filter(each => input.t < 0 || input.items.includes(each));
+  const given = run.requests.filter(isValueRequest).map(each => each.value);
   const known = lastSnapshot(node, asOf(input.t)).values;
-  const added = run.requests.filter(
-    each => isValueRequest(each) && numbers.has(each.value) && !known.includes(each.value),
+  const added = [...new Set([...warm, ...given])].filter(
+    each => numbers.has(each) && !known.includes(each),
   );
   if (added.length)
-    run.values[node].push({
-      ...dateSnapshot(input.t, node),
-      values: [...new Set([...known, ...added.map(each => each.value)])],
-    });
+    run.values[node].push({...dateSnapshot(input.t, node), values: [...known, ...added]});
 };
 
 /** @type {(request: ClientRequest, key: string) => void} Takes back the input with this key. */
@@ -171,6 +174,8 @@ const confirmRequest = (moment, node, request, body) => {
 const addReply = (at, client, node, body) => {
   const key = `${client} ${asText(body.in_reply_to)}`;
   const request = run.waiting.get(key);
+  run.lastAnswered = request;
+
   const reply = {t: at, key: request && eventKey('reply', request.id)};
   if (isCounter() && isInteger(body.value))
     run.values[node].push({...reply, values: [Number(body.value)]});

@@ -116,13 +116,11 @@ const drawNotes = () => {
   $('slow').hidden = !premature || !isSent(premature);
   if (!premature?.original) return;
 
-  const ackDelay = Math.round(findAckDelay(premature.original));
   setText(
     $('slowtext'),
     `${nameOf(premature.from)} retransmitted after ` +
       `${Math.round(premature.sent - premature.original.sent)} ms.` +
       ' That need not be a bug: this story slows the network down so that you can watch, ' +
-      `and a round trip takes ${2 * run.latency} ms` +
-      (ackDelay ? `, plus the ${ackDelay} ms that ${nameOf(premature.to)} holds its ack.` : '.'),
+      `and ${describeRoundTrip(premature.original, premature.sent)}.`,
   );
 };

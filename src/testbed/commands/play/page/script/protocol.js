@@ -2,6 +2,14 @@
 
 /** @typedef {{role: string, status: string[], batch: unknown[]}} NodeState */
 
+/** @type {(node: number, peer: number) => unknown[]} What it next sends there, before any kill. */
+const findNextPayload = (node, peer) => {
+  const next = run.messages.find(
+    each => each.from === node && each.to === peer && each.payload.length && !isSent(each),
+  );
+  return next && lastKill(node, asOf(next.sent)) === lastKill(node) ? next.payload : [];
+};
+
 /**
  * The values that the hub has yet to send to some leaf, or a leaf to the hub.
  * @type {(node: number, sent: Message[], received: Message[]) => unknown[]}
@@ -17,6 +25,11 @@ const findBatch = (node, sent, received) => {
         ? [...new Map(arrived.map(item => [String(item).split('=')[0], item])).values()]
         : [];
   const peers = neighboursOf(node).filter(peer => !isDown(peer) && !isCut(node, peer));
+
+  // After a fault, values take other routes too, so only a later message proves that they waited.
+  const hasHadFault =
+    [...run.outages, ...run.cuts.slice(1)].some(hasHappened) ||
+    run.messages.some(each => (isDropped(each) || each.lateBy) && isSent(each));
   return peers.flatMap(peer => {
     const known = new Set([
       ...(isCounter() ? [] : valuesOf(peer).values),
@@ -24,7 +37,8 @@ const findBatch = (node, sent, received) => {
         .filter(each => each.from === peer || each.to === peer)
         .flatMap(each => each.payload),
     ]);
-    return items.filter(item => !known.has(item));
+    const due = hasHadFault ? findNextPayload(node, peer) : items;
+    return items.filter(item => !known.has(item) && due.includes(item));
   });
 };
 

@@ -89,6 +89,8 @@ class Streams {
    * @type {{phase: 'down' | 'starting' | 'up', values: Set<number>, firstSend?: Cause}[]}
    */
   nodes = allNodes().map(() => ({phase: 'up', values: new Set()}));
+  /** @type {Cause[]} The kill that ended each node's latest time up. */
+  kills = [];
   /** @type {Map<number, Transit>} */
   transits = new Map();
   /**
@@ -127,6 +129,7 @@ class Streams {
 
     if (event.event !== 'kill' && event.event !== 'start') return;
     for (const node of event.nodes) {
+      if (this.nodes[node].phase === 'up') this.kills[node] = cause;
       this.nodes[node] = {phase: event.event === 'kill' ? 'down' : 'starting', values: new Set()};
       this.clear(cause, node);
     }
@@ -151,8 +154,14 @@ class Streams {
 
     const delta = {offset: body.offset, values: body.values ?? [], ack: body.ack};
     this.transits.set(event.id, {from, to, delta, due: cause.at + story.latency});
+    if (this.nodes[from].phase === 'up') return this.send(cause, from, to, delta);
+
     // What a node wrote just before it was killed may be recorded afterwards.
-    if (this.nodes[from].phase === 'up') this.send(cause, from, to, delta);
+    const [kill, changes] = [this.kills[from], this.changes[from][to]];
+    if (kill.at !== cause.at) return;
+    const sinceKill = changes.splice(changes.findIndex(each => each.cause === kill));
+    this.send(cause, from, to, delta);
+    changes.push(...sinceKill);
   }
 
   /**

@@ -81,7 +81,9 @@ const valueRows = given =>
   given
     .filter(isValueRequest)
     .slice(-8)
-    .map(({t: at, value, kind, offset, confirmed}) => {
+    .map(({value, kind, offset, confirmed}) => {
+      // A value that is sent twice spreads from its first request on.
+      const at = given.find(each => each.value === value)?.t ?? 0;
       // A node that is down neither has a value nor is missing it.
       const has = allNodes().map(node =>
         isDown(node) ? null : valuesOf(node).values.includes(value),

@@ -11,7 +11,7 @@ const describeAttempts = (messages, node, what) => {
   const count =
     messages.length === 1 ? 'once, at' : `${messages.length} times so far, most recently at`;
   const dropped = messages.filter(each => isDropped(each) && isSettled(each)).length;
-  let fate = isDown(node) ? `is queued until n${node} restarts` : 'is still in flight';
+  let fate = isQueued(last) ? `is queued until n${node} has restarted` : 'is still in flight';
   if (isSettled(last))
     fate = isDropped(last)
       ? `did not arrive: ${describeDropReason(last)}`
@@ -38,6 +38,12 @@ const describeFaults = () =>
 const findMissing = value =>
   allNodes().filter(node => !isDown(node) && !valuesOf(node).values.includes(value));
 
+/** @type {(node: number, value: number) => Moment | undefined} The last kill that erased it. */
+const findLoss = (node, value) =>
+  run.values[node].findLast(
+    (each, index, all) => each.isKill && hasHappened(each) && all[index - 1].values.includes(value),
+  );
+
 /** @type {(value: number) => string} */
 const explainValue = value => {
   const missing = findMissing(value);
@@ -52,18 +58,17 @@ const explainValue = value => {
   }
   const [reasons, unsent] = /** @type {string[][]} */ ([[], []]);
   for (const node of missing) {
-    const killed = lastKill(node);
-    const wasLost = (firstHad(node, value) ?? Infinity) <= killed;
+    const loss = findLoss(node, value);
     const attempts = sentMessages().filter(
       each =>
         each.to === node &&
         isSent(each) &&
         each.payload.includes(value) &&
-        (!wasLost || each.end > killed),
+        (!loss || each.end > loss.t),
     );
-    if (wasLost) reasons.push(`n${node} lost it when it was killed at ${seconds(killed)}.`);
+    if (loss) reasons.push(`n${node} lost it when it was killed at ${seconds(loss.t)}.`);
     if (attempts.length) reasons.push(describeAttempts(attempts, node, 'it'));
-    else if (!wasLost) unsent.push(`n${node}`);
+    else if (!loss) unsent.push(`n${node}`);
   }
   reasons.splice(4);
   if (unsent.length) reasons.push(`No message has carried it to ${listOf(unsent)} yet.`);

@@ -53,13 +53,35 @@ const payloadOf = body => {
 };
 
 /**
+ * The log's items whose contents are not shown, by the field that identifies each.
+ * @type {Record<string, [string, string]>}
+ */
+const PLAIN_LOG_ITEMS = {
+  hello: ['hello', 'a greeting'],
+  admit: ['admit?', 'a request for admission'],
+  gaps: ['gaps', 'a summary of gaps'],
+  ping: ['ping', 'a ping'],
+  pong: ['pong', 'a pong'],
+  way_back: ['route', 'the way back'],
+  answers: ['reply', 'the reply for a client'],
+  index: ['part', 'a part of a long message'],
+  receipt: ['receipt', 'a receipt'],
+  committed: ['offset', 'a committed offset'],
+};
+
+/**
  * The label and description of one item of hubcast's replicated log protocol.
  * @type {(item: any) => [string, string]}
  */
 const describeLogItem = item => {
+  const field = Object.keys(PLAIN_LOG_ITEMS).find(name => name in item);
+  if (field) return PLAIN_LOG_ITEMS[field];
+
   /** @type {(entries: any[]) => string} */
-  const values = entries => listOf(entries.map(entry => entry.msg ?? '(a node joining)'));
-  if (item.hello !== undefined) return ['hello', 'a greeting'];
+  const values = entries =>
+    listOf(
+      entries.map(entry => entry.msg ?? (entry.found ? '(the cluster ID)' : '(a node joining)')),
+    );
   if (item.entry) return ['offset', `the offset assigned to ${item.msg}`];
   if (item.append?.entries.length)
     return [
@@ -72,8 +94,8 @@ const describeLogItem = item => {
     return ['command', `an append request for ${values(item.commands ?? [item.propose])}`];
   if (item.ack !== undefined) return ['ack', `an ack for ${plural(item.ack, 'log slot')}`];
   return item.term === undefined
-    ? ['offset', 'a committed offset']
-    : ['vote?', `a vote request for term ${item.term}`];
+    ? ['item', 'an item of the log']
+    : ['term?', `a question about term ${item.term}`];
 };
 
 /** @type {(items: unknown[], noun: string) => string} Names a few items, and counts many. */
@@ -97,6 +119,7 @@ const describeBody = (body, payload) => {
       : ['ack', 'an ack'];
   const message = `${articleFor(type)} \u201c${type}\u201d message`;
   if (!isHubcast) return payload.length ? [short, `${short} in ${message}`] : [type, message];
+  if (body.type === 'census') return ['census', 'a cluster ID'];
   if (body.type === 'sync') return ['digest', 'a digest'];
   if (run.workload === 'kafka' && body.values?.length) {
     const items = /** @type {any[]} */ (body.values).map(describeLogItem);
@@ -143,6 +166,15 @@ const describeExtras = body =>
     .map(([name, value]) => `, ${asText(name)}=${asText(value)}`)
     .join('');
 
+/** @type {(message: Message, by: number) => string} Why its reply could not arrive by then. */
+const describeRoundTrip = (message, by) => {
+  const words = `a round trip takes ${2 * run.latency} ms here`;
+  if (by - message.sent < 2 * run.latency) return words;
+
+  const delay = Math.round(findAckDelay(message));
+  return `${words}, plus the ${delay} ms that ${nameOf(message.to)} holds its ack`;
+};
+
 /** @type {(message: Message) => string} */
 const describeSending = message => {
   const {from, to, phrase, original, sent} = message;
@@ -153,7 +185,7 @@ const describeSending = message => {
   if (!original || !isPremature(message)) return sentence;
   return (
     `${sentence}${message.numbers && ','} after ${Math.round(sent - original.sent)} ms, ` +
-    `before a reply could arrive: a round trip takes ${2 * run.latency} ms here`
+    `before a reply could arrive: ${describeRoundTrip(original, sent)}`
   );
 };
 /**
