@@ -1,4 +1,4 @@
-// ESLint's recommended rules for the scripts that tsconfig.json includes. Run it with .ci/check-js.
+// ESLint's recommended rules for the scripts that .ci/check-js lists.
 const fs = require('node:fs');
 const path = require('node:path');
 const js = require('@eslint/js');
@@ -26,6 +26,11 @@ module.exports = [
   js.configs.recommended,
   {languageOptions: {sourceType: 'script', globals: globals.browser}},
   {files: ['.ci/*.cjs'], languageOptions: {sourceType: 'commonjs', globals: globals.node}},
+  {
+    // These run inside a page, and a test calls what they declare. An undefined name fails it.
+    files: ['tests/**/*.js'],
+    rules: {'no-undef': 'off', 'no-unused-vars': ['error', {vars: 'local'}]},
+  },
   ...playScripts.map(file => {
     const shared = playScripts.filter(other => other !== file).flatMap(declaredIn);
     return {

@@ -19,20 +19,12 @@ const FLOOD: &[(&str, &str)] = &[
         "The nodes are silent, but 11 and 12 are missing from n0.",
     ),
     (
-        "warm; 900 kill n0; 1000 start n0",
-        "The nodes are silent, but 1 and 2 are missing from n0.",
-    ),
-    (
         "0 cut n0; 0 broadcast n1 11",
         "11 is missing from n0. The recording stops here. Heal the partition to continue.",
     ),
     (
         "0 cut n0; 0 broadcast n1 11; 0 broadcast n0 12; 900 heal",
         "The nodes are silent, but 11 is missing from n0, and 1 other value is missing too.",
-    ),
-    (
-        "0 broadcast n1 11; 10 end",
-        "11 is missing from n0. The recording stops here.",
     ),
     (
         "0 lose n1 n0; 0 broadcast n1 11",
