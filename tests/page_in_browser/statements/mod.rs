@@ -1,5 +1,6 @@
 //! Compares what both pages say with the recording, on random runs and stories.
 
+mod playground;
 mod report;
 
 use crate::page::Page;
@@ -12,6 +13,7 @@ fn the_pages_say_only_what_the_recording_shows() {
     for seed in seeds(full_or_reduced("200", "40")) {
         println!("\nSEEDS={seed}-{} ./run.sh test-long statements", seed + 1);
         report::check(page, seed);
+        playground::check(page, seed);
     }
     page.finish();
 }

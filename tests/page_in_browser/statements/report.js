@@ -1,8 +1,5 @@
 // Compares the report's statements with the recording. It runs inside the report's script, and
 // takes from there only what the page says.
-/* global DROP, END, RECEIVE, REPLY, backlog, departures, describeEvent, drawTree, events, fillLevel, isForeign,
-   isStar, itemDetails, messageDetails, messages, nodeDetails, numberAtNode, requestDetails,
-   requests, results, state, tree */
 
 const wrong = new Map();
 const expect = (fact, holds, ...evidence) => holds || wrong.has(fact) || wrong.set(fact, evidence);
@@ -15,17 +12,22 @@ const expectOneMeaning = (fact, text, truth) => {
   meanings.set(words, truth);
 };
 
-const numbersIn = text => (text.replaceAll('\u2009', '').match(/(?<![\w.])\d+(\.\d+)?/g) ?? []).map(Number);
+const numbersIn = text =>
+  (text.replaceAll('\u2009', '').match(/(?<![\w.])\d+(\.\d+)?/g) ?? []).map(Number);
 const namesTime = (text, t) => numbersIn(text).some(seconds => Math.abs(seconds * 1e6 - t) < 501);
 const isClientName = name => /^c\d/.test(name);
 const indexOf = name => Number(name.slice(1));
 
 /** The sent messages, each request with its `reply`, and with the history's `end` if it has one. */
 const readMessages = (lines, history) => {
-  const sent = lines.filter(it => it.event === 'send').map(({t, id, message}) => ({...message, t, id}));
+  const sent = lines
+    .filter(it => it.event === 'send')
+    .map(({t, id, message}) => ({...message, t, id}));
   const asked = sent.filter(({src}) => isClientName(src));
   for (const request of asked)
-    request.reply = sent.find(({dest, body}) => dest === request.src && body.in_reply_to === request.body.msg_id);
+    request.reply = sent.find(
+      ({dest, body}) => dest === request.src && body.in_reply_to === request.body.msg_id,
+    );
 
   const invoked = {};
   for (const line of history) {
@@ -34,7 +36,10 @@ const readMessages = (lines, history) => {
       continue;
     }
     const {src = line.client, final} = invoked[line.client];
-    const isEnded = ({t, reply}) => (line.event === 'timeout' ? t < line.t : reply?.t === line.t && reply.body.type === `${line.op}_ok`);
+    const isEnded = ({t, reply}) =>
+      line.event === 'timeout'
+        ? t < line.t
+        : reply?.t === line.t && reply.body.type === `${line.op}_ok`;
     const request = asked.findLast(it => it.src === src && isEnded(it));
     if (request) request.end = {...line, final};
   }
@@ -49,7 +54,9 @@ const checkRequest = ({t, reply, end}, i) => {
   expectOneMeaning('timeout', outcome, hasTimedOut);
   if (!reply) return;
 
-  const step = describeEvent(events.kind.findIndex((kind, k) => kind === REPLY && events.index[k] === i));
+  const step = describeEvent(
+    events.kind.findIndex((kind, k) => kind === REPLY && events.index[k] === i),
+  );
   const {type, code, count} = reply.body;
   expect('type of a reply', step.includes(type) && step.includes(code ?? ''), step, reply);
   expectOneMeaning('late reply', step, hasTimedOut);
@@ -58,9 +65,18 @@ const checkRequest = ({t, reply, end}, i) => {
   try {
     body = JSON.stringify(JSON.parse(json.split('\n')[1]).body);
   } catch {
-    expect('size of a shortened reply', numbersIn(json.split('\n')[1]).includes(count), json, reply);
+    expect(
+      'size of a shortened reply',
+      numbersIn(json.split('\n')[1]).includes(count),
+      json,
+      reply,
+    );
   }
-  expect('only what a node sent is JSON', body === (count >= 0 ? undefined : JSON.stringify(reply.body)), json);
+  expect(
+    'only what a node sent is JSON',
+    body === (count >= 0 ? undefined : JSON.stringify(reply.body)),
+    json,
+  );
 };
 
 const checkFates = lines => {
@@ -98,31 +114,56 @@ const readLink = (from, to, t) => {
 const checkDelta = ({t, src, dest, body}, i, isAlone) => {
   const fields = messageDetails(i).find(part => part.matches('dl'));
   const explanations = [...fields.querySelectorAll('dd')].map(it => it.textContent);
-  expect('each field is explained', explanations.every(it => it && !it.includes('undefined')), body);
+  expect(
+    'each field is explained',
+    explanations.every(it => it && !it.includes('undefined')),
+    body,
+  );
 
   const [before, after] = [t - 1, t].map(at => readLink(src, dest, at));
   if (!after || !isAlone) return;
   const [unacked, acked, sent, received] = after;
   const end = body.offset + body.values.length;
   expect('offsets of a link', acked === (body.una ?? body.offset) && sent >= end, after, body, t);
-  if (isStar) expect("the star's link", before[1] === acked && sent === end && before[0] === unacked, before, after, t);
+  if (isStar)
+    expect(
+      "the star's link",
+      before[1] === acked && sent === end && before[0] === unacked,
+      before,
+      after,
+      t,
+    );
   if (received !== undefined) expect('received on a link', received === body.ack, after, body, t);
 };
 
 const checkLinks = (lines, asked, traffic) => {
-  const inputs = new Set(lines.filter(it => it.event !== 'send' || isClientName(it.message.src) || isClientName(it.message.dest)).map(it => it.t));
+  const inputs = new Set(
+    lines
+      .filter(
+        it => it.event !== 'send' || isClientName(it.message.src) || isClientName(it.message.dest),
+      )
+      .map(it => it.t),
+  );
   traffic.forEach((it, i) => it.body.type === 'delta' && checkDelta(it, i, !inputs.has(it.t)));
 
   for (const {reply} of asked)
     for (const {peer, unacked} of reply?.body.links ?? []) {
       const [shown] = readLink(reply.src, peer, reply.t) ?? [0];
-      expect("no more is unacked than the node's stats say", shown <= unacked, reply.src, peer, shown);
+      expect(
+        "no more is unacked than the node's stats say",
+        shown <= unacked,
+        reply.src,
+        peer,
+        shown,
+      );
     }
   const deltas = traffic.filter(({body}) => body.values?.length);
   if (!deltas.length) expect('no backlog without items', !backlog.all.some(Boolean));
 
   for (const {node, end, count} of departures) {
-    const flushed = deltas.filter(({src, t}) => indexOf(src) === node && t <= end && t > end - 3000);
+    const flushed = deltas.filter(
+      ({src, t}) => indexOf(src) === node && t <= end && t > end - 3000,
+    );
     const values = new Set(flushed.flatMap(({body}) => body.values));
     expect('a batch leaves in deltas', count <= values.size, end, count);
   }
@@ -134,7 +175,9 @@ const drawEnd = item => {
 };
 
 const checkValues = asked => {
-  const finals = new Map(asked.filter(({end}) => end?.final && end.ranges).map(it => [indexOf(it.dest), it.end.ranges]));
+  const finals = new Map(
+    asked.filter(({end}) => end?.final && end.ranges).map(it => [indexOf(it.dest), it.end.ranges]),
+  );
   for (const {t, body} of asked) {
     const value = body.message ?? body.element;
     if (value === undefined) continue;
@@ -144,8 +187,16 @@ const checkValues = asked => {
     drawEnd(value);
     for (const [node, ranges] of finals) {
       const isRead = ranges.some(([first, last]) => first <= value && value <= last);
-      const level = fillLevel(node, tree.arrived.find(([other]) => other === node));
-      expect('a node is filled if its final read has the value', level === Number(isRead), value, node);
+      const level = fillLevel(
+        node,
+        tree.arrived.find(([other]) => other === node),
+      );
+      expect(
+        'a node is filled if its final read has the value',
+        level === Number(isRead),
+        value,
+        node,
+      );
     }
   }
 
