@@ -29,7 +29,6 @@ pub type Member = (&'static str, String);
 pub fn data(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let mut members = run_members(result);
     members.extend(replay_members(result, dir)?);
-    members.extend(super::history::members(dir, result.options.nodes.count)?);
 
     members.retain(|(name, _)| others.iter().all(|(other, _)| other != name));
     members.extend(others);

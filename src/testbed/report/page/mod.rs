@@ -86,6 +86,7 @@ const SCRIPT: &str = script!(
 pub fn write(result: &ExplainedRun, warning: Option<&str>, dir: &Path) -> io::Result<()> {
     let mut members = explanations::members(result, dir);
     members.extend(findings::members(result, warning));
+    members.extend(history::members(dir, result.options.nodes.count)?);
     fs::write(dir.join("report.html"), render(result, dir, members)?)
 }
 
@@ -138,6 +139,7 @@ fn write_early_end(
         ("outcome", string(label)),
         ("verdict", string(&verdict)),
     ]);
+    members.extend(history::members(dir, options.nodes.count)?);
     let data = data(&result, dir, members)?;
 
     let page = fill(&data::program(options), &title(options), &verdict, &data);
