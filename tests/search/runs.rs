@@ -10,25 +10,13 @@ use crate::recording::Recording;
 use crate::traces::{Claim, find_false_claim};
 
 /// A problem that a correct node may have: the parts that the command must contain, and a part of
-/// the problem, in which `*` is any text. Do not add one to make a seed pass; find out whose bug it
-/// is.
+/// the problem. Do not add one to make a seed pass; find out whose bug it is.
 type Exception = (&'static [&'static str], &'static str);
 
 /// Exceptions for a run of any length.
 const EXCEPTIONS: &[Exception] = &[
     // As in Maelstrom, an echo can reach a restarted node before `init`, and any error is wrong.
     (&["-w echo", "kill"], "error 11"),
-    // Loss goes on during the final reads, which are not retried. So one can time out, at the
-    // client or the node (error 0), or be rejected (error 11).
-    (&["-w lin-kv", "--loss"], "did not reply to its final read"),
-    (
-        &["-w lin-kv", "--loss"],
-        r#"final read: *"error"*"code":0,"#,
-    ),
-    (
-        &["-w lin-kv", "--loss"],
-        r#"final read: *"error"*"code":11,"#,
-    ),
 ];
 
 /// Exceptions for a run that proves too little. A longer run must not need them.
@@ -140,23 +128,19 @@ fn find_problems(dir: &Path, args: &str) -> Result<Vec<String>, String> {
 }
 
 fn is_among(exceptions: &[Exception], args: &str, problem: &str) -> bool {
-    exceptions.iter().any(|(options, pattern)| {
-        options.iter().all(|it| args.contains(it))
-            && pattern.split('*').all(|it| problem.contains(it))
-    })
+    exceptions
+        .iter()
+        .any(|(options, part)| options.iter().all(|it| args.contains(it)) && problem.contains(part))
 }
 
 #[test]
-fn loss_excuses_a_final_read_only_if_the_node_gave_up() {
-    for (reply, is_excused) in [
-        (r#"{"type":"error","code":11,"text":"no leader"}"#, true),
-        (r#"{"type":"error","code":13,"text":"crash"}"#, false),
-        (r#"{"type":"read_ok"}"#, false),
-    ] {
-        let problem = format!("n0 sent an unexpected reply to its final read: {reply}");
+fn heavy_loss_does_not_decide_the_final_reads() {
+    let dir = crate::processes::empty_dir("final-reads-under-loss");
+    for seed in 1..=6 {
+        let run = "test -w lin-kv --virtual --node-count 3 --rate 10 --time-limit 10 --latency 100";
         assert_eq!(
-            is_among(EXCEPTIONS, "-w lin-kv --loss 0.05", &problem),
-            is_excused
+            check(&dir, &format!("{run} --loss 0.2 --seed {seed}")),
+            Ok(())
         );
     }
 }
