@@ -329,15 +329,15 @@ impl Group {
             text.replace_range(end.., "...");
         }
 
-        // A transaction may have the same anomaly twice. Unusable replies that look alike are
-        // separate replies, though, since each new client counts its requests from 1.
-        let is_repeat = self.stored.iter().any(|problem| problem.text == text);
-        if is_repeat && self.check.rule != Rule::UnusableReply {
+        // One operation may have the same anomaly twice. Other problems that read alike are
+        // separate ones, since each new client counts its requests from 1.
+        let problem = Problem { text, operation };
+        if operation.is_some() && self.stored.contains(&problem) {
             return;
         }
 
         if self.stored.len() < MAX_PROBLEMS {
-            self.stored.push(Problem { text, operation });
+            self.stored.push(problem);
         } else {
             self.more += 1;
         }
@@ -392,10 +392,17 @@ mod tests {
     }
 
     #[test]
-    fn duplicate_problems_are_listed_once() {
+    fn identical_problems_are_counted_unless_one_operation_has_them() {
         let mut problems = Problems::default();
-        (0..2).for_each(|_| problems.add_stricter("T87 reads nothing".into()));
-        assert_eq!(problems.all(), ["T87 reads nothing"]);
+        for _ in 0..18 {
+            problems.add_stricter("no code".into());
+            let (kind, by) = (AnomalyKind::Internal, OperationId::by(1));
+            problems.add_contradiction(Contradiction::new("T1", kind, [], by, "T1 errs".into()));
+        }
+        assert_eq!(
+            problems.select(Rule::STRICT),
+            ["no code (and 17 more like this)", "T1 errs"]
+        );
     }
 
     #[test]
@@ -413,7 +420,7 @@ mod tests {
         }
         let expected = [
             "1 value was lost (and 2 more like this)",
-            "0 values were lost (and 24 more like this)",
+            "0 values were lost (and 26 more like this)",
         ];
         assert_eq!(problems.select(Rule::STRICT), expected);
 
