@@ -7,6 +7,18 @@ use super::{ALL, Case, Effect, Message, check, check_slow, maelstrom, strict};
 
 const KAFKA: &str = "workload kafka";
 
+/// An offset beyond 64 bits is quoted as the node wrote it, and no message is called lost for it.
+const OVERSIZED: &[&str] = &[
+    "not decided: offset 18446744073709551615",
+    "!9223372036854775807",
+    "!rejects",
+    "!is lost",
+];
+
+fn unsigned_minus_one() -> Json<'static> {
+    Json::Number(u64::MAX.to_string().into())
+}
+
 const CASES: &[Case] = &[
     Case {
         behaviour: "does not show message 2",
@@ -32,6 +44,37 @@ const CASES: &[Case] = &[
         runs: &[maelstrom(ALL, KAFKA)
             .fails_with(&["not decided: offset 17* is too large for Maelstrom"])
             .slow()],
+    },
+    Case {
+        behaviour: "acknowledges a key's first message at an unsigned -1",
+        bug: Sends(&["send_ok"], |reply| {
+            reply.deliver_unless(
+                reply.int("offset") == 0,
+                reply.deliver_with("offset", unsigned_minus_one()),
+            )
+        }),
+        runs: &[maelstrom(ALL, KAFKA).fails_with(OVERSIZED)],
+    },
+    Case {
+        behaviour: "shows messages at an unsigned -1",
+        bug: Sends(&["poll_ok"], |reply| {
+            change_logs(reply, |entries| {
+                if let Some(Json::Array(first)) = entries.first_mut() {
+                    first[0] = unsigned_minus_one();
+                }
+            })
+        }),
+        runs: &[maelstrom(ALL, KAFKA).fails_with(OVERSIZED)],
+    },
+    Case {
+        behaviour: "lists an unsigned -1 as committed",
+        bug: Sends(&["list_committed_offsets_ok"], |reply| {
+            reply.deliver_with(
+                "offsets",
+                Json::Object(vec![("9".into(), unsigned_minus_one())]),
+            )
+        }),
+        runs: &[maelstrom(ALL, KAFKA).passes_with(&["offset 18446744073709551615", "!rejects"])],
     },
     Case {
         behaviour: "shows only the first three messages of each log",

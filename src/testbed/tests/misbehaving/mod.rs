@@ -66,7 +66,7 @@ struct Run {
     /// The testbed command line.
     command: &'static str,
     /// Patterns that must each match a line of output. `*` matches anything, and the prefix
-    /// `first ` restricts a pattern to the first problem.
+    /// `first ` restricts a pattern to the first problem. After `!`, a string must not occur.
     patterns: &'static [&'static str],
     /// Whether the run belongs to the long tests.
     is_slow: bool,
@@ -234,7 +234,10 @@ impl Run {
         let missing: Vec<_> = self
             .patterns
             .iter()
-            .filter(|text| find_line(text).is_none())
+            .filter(|text| match text.strip_prefix('!') {
+                Some(forbidden) => report.contains(forbidden),
+                None => find_line(text).is_none(),
+            })
             .collect();
         let is_expected = verdict == self.verdict && missing.is_empty();
         let line = self

@@ -50,7 +50,7 @@ impl FinalPolls {
     }
 
     /// Reports each node whose final polls lack a known message, or else ran out of time.
-    pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
+    pub fn check(&self, keys: &[(&i64, &KeyLog)], problems: &mut Problems) {
         for (node, returned) in &self.returned {
             // Its client stopped asking, so the node may have more than it returned.
             if self.interrupted.contains(node) {
@@ -79,7 +79,7 @@ impl FinalPolls {
 fn find_shortfall(
     node: &str,
     returned: &BTreeMap<i64, IntervalSet>,
-    keys: &BTreeMap<i64, KeyLog>,
+    keys: &[(&i64, &KeyLog)],
 ) -> Shortfall {
     let mut shortfall = Shortfall::default();
     for (key, log) in keys {
