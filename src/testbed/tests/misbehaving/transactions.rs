@@ -10,6 +10,9 @@ use super::{ALL, Case, Effect, Message, StatefulBug, check, check_slow, maelstro
 /// A run with enough transactions for some to write to a key twice.
 const BUSY_RUN: &str = "workload txn-rw-register --rate 400 --time-limit 3";
 
+const SERIAL_RUN: &str =
+    "workload txn-rw-register --node-count 1 --consistency-models strict-serializable";
+
 const CASES: &[Case] = &[
     Case {
         behaviour: "shows only one of the writes of a transaction",
@@ -50,6 +53,27 @@ const CASES: &[Case] = &[
             "workload txn-rw-register --rate 400 --consistency-models read-uncommitted",
         )
         .passes_with(&["this run fails: T* that is not a 64-bit integer"])],
+    },
+    Case {
+        behaviour: "reads strings",
+        bug: Sends(&["txn_ok"], |reply| quote_values(reply, &["r"])),
+        runs: &[
+            maelstrom(ALL, SERIAL_RUN).fails_with(&["internal"]),
+            maelstrom(ALL, "workload txn-rw-register").passes(),
+        ],
+    },
+    Case {
+        behaviour: "repeats its writes as strings",
+        bug: Sends(&["txn_ok"], |reply| quote_values(reply, &["w"])),
+        runs: &[maelstrom(ALL, SERIAL_RUN).fails_with(&["internal"])],
+    },
+    Case {
+        behaviour: "returns only strings",
+        bug: Sends(&["txn_ok"], |reply| quote_values(reply, &["r", "w"])),
+        runs: &[
+            maelstrom(ALL, SERIAL_RUN).passes(),
+            maelstrom(ALL, "workload txn-rw-register").passes(),
+        ],
     },
     Case {
         behaviour: "calls its reads appends",
@@ -100,6 +124,20 @@ pub fn change_reads(
                 && step[1].as_int().is_some_and(&is_chosen)
             {
                 step[index] = value.clone();
+            }
+        }
+    })
+}
+
+/// Turns the integers that steps of these kinds read or write into strings.
+fn quote_values(reply: &Message<'_>, kinds: &[&str]) -> Effect {
+    reply.change_list("txn", |steps| {
+        for step in steps {
+            if let Json::Array(step) = step
+                && let [Json::String(kind), _, value @ Json::Int(_)] = &mut step[..]
+                && kinds.contains(&kind.as_ref())
+            {
+                *value = Json::String(value.to_string().into());
             }
         }
     })

@@ -20,7 +20,7 @@ fn encode_steps(steps: &[RegisterOp]) -> Json<'static> {
     steps::encode(steps.iter().map(|step| match *step {
         RegisterOp::Read(key, number) => ("r", key, value(number)),
         RegisterOp::Write(key, number) => ("w", key, value(number)),
-        RegisterOp::Other(_) => unreachable!("requests should have only integers"),
+        _ => unreachable!("requests should have only integers"),
     }))
 }
 
@@ -48,7 +48,7 @@ fn run(
                     seen.insert(*key, value);
                     state.insert(*key, value);
                 }
-                RegisterOp::Other(_) => panic!("requests should have only integers"),
+                _ => panic!("requests should have only integers"),
             }
         }
         encode_body("txn_ok", |body| body.value("txn", &encode_steps(&steps)))
