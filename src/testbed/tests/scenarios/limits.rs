@@ -271,6 +271,18 @@ fn the_start_of_a_recording_serves_as_a_sample() {
 }
 
 #[test]
+fn a_large_recording_gets_a_breakdown_without_a_missed_limit() {
+    let options = parse_run("test -w broadcast --virtual --bin flood --time-limit 4 --rate 20");
+    let run = in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+        ExplainedRun::with_limit(result, dir, Files::read(dir).unwrap().size() - 1)
+    });
+    assert!(run.passes() && run.missed_limits.is_empty());
+    assert!(!run.breakdown.unwrap().caveat.is_empty());
+}
+
+#[test]
 fn a_challenge_that_only_the_maximum_misses_is_explained_too() {
     let run = run_edited("--bin flood --topology line --time-limit 10", |result| {
         result.stable_latency = Some(Quantiles::from_array([0, 500, 900, 900, 2396]));

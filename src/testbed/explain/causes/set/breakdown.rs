@@ -74,6 +74,8 @@ pub struct MessageBreakdown {
     round_trip: Duration,
     /// Whether every value in a final read arrived in a message that the testbed understands.
     is_exact: bool,
+    /// A remark that follows the shares, if they come from only a part of the run.
+    pub caveat: String,
 }
 
 impl MessageBreakdown {
@@ -334,7 +336,11 @@ impl fmt::Display for MessageBreakdown {
         }
 
         let (per_op, parts) = (self.per_op, join(parts, ", "));
-        write!(f, "of the {per_op:.2} messages per operation, {parts}")?;
+        write!(
+            f,
+            "of the {per_op:.2} messages per operation, {parts}{}",
+            self.caveat
+        )?;
         if self.mean_values > 0.0 {
             write!(f, ". {}", self.describe_messages())?;
         }
