@@ -77,13 +77,16 @@ fn without_scheduler_statistics_a_late_event_loop_is_a_stall() {
 #[test]
 fn without_scheduler_statistics_waiting_for_a_node_is_no_stall() {
     with_nodes(&["cat"], |nodes| {
-        // A busy machine can make some of the waits late, but not all.
-        let is_ever_on_time = (0..200).any(|_| {
+        for _ in 0..5 {
+            let start = nodes.now();
             nodes.watch = Watch::start(nodes.router.began, 0, false);
             nodes.wait(nodes.now() + CHECK_INTERVAL).unwrap();
-            nodes.stalls().iter().all(|it| it.time < CHECK_INTERVAL / 2)
-        });
-        assert!(is_ever_on_time);
+            let stalls = nodes.stalls();
+
+            // However late the machine is, each thread meant to wait for most of the interval.
+            let unintended = nodes.now() - start - CHECK_INTERVAL / 2;
+            assert!(stalls.iter().all(|it| it.time < unintended), "{stalls:?}");
+        }
     });
 }
 
