@@ -99,6 +99,7 @@ fn the_report_works_in_a_browser() {
         "the keys for faults are listed only if there are faults",
         "!/partition|end of a fault/.test($('keys').innerText)",
     );
+    page.check_speed_keys();
     check_playback(page);
     check_stepping(page);
     check_links(page);

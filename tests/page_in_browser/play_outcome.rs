@@ -100,6 +100,23 @@ fn play_says_all_is_quiet_only_if_nothing_is_missing() {
     page.finish();
 }
 
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn play_shows_why_the_server_rejects_a_request() {
+    let page = &mut Page::start();
+    let session = open_session(page, "--bin flood");
+    page.check_speed_keys();
+    page.check(
+        "the error has the server's own words",
+        "Promise.all([ask('nowhere'), fetch('nowhere').then(it => it.text())])
+           .then(([{error}, reason]) => error.includes(reason) || error)",
+    );
+    // The browser logs each rejection.
+    page.problems.clear();
+    close_session(page, session);
+    page.finish();
+}
+
 /// Bugs for the star's main loop. Each strikes once the hub has a certain value.
 const BUGS: &str = r#"
     let values = message::list(&star.values).to_string();

@@ -120,6 +120,20 @@ impl Page {
         );
     }
 
+    /// Checks that a bracket changes the speed also with Option or AltGr, but not with Cmd.
+    pub fn check_speed_keys(&mut self) {
+        self.check(
+            "a bracket may be typed with Option or AltGr",
+            "const presses = [{key: '[', altKey: true}, {key: ']', altKey: true, ctrlKey: true}, {key: '[', metaKey: true}];
+             const changes = presses.map(keys => {
+               const before = $('speed').value;
+               document.body.dispatchEvent(new KeyboardEvent('keydown', {bubbles: true, ...keys}));
+               return $('speed').value !== before;
+             });
+             changes.join() === 'true,true,false' || changes",
+        );
+    }
+
     pub fn check_console(&mut self) {
         let problems = std::mem::take(&mut self.problems).join("; ");
         let what = "the console has no errors, warnings or exceptions";

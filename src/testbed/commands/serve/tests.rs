@@ -94,6 +94,11 @@ fn rejects_writes_foreign_hosts_and_malformed_requests() {
         ("GET /%zz HTTP/1.1", "localhost", "400"),
         ("hello", "localhost", "400"),
         (
+            "POST / HTTP/1.1\r\nTransfer-Encoding: chunked",
+            "localhost",
+            "411",
+        ),
+        (
             "POST / HTTP/1.1\r\nContent-Length: 9999999",
             "localhost",
             "413",

@@ -151,7 +151,9 @@ const setUpKeys = () => {
   addEventListener('pointerdown', handleInput, {capture: true});
   addEventListener('hashchange', readLink);
   addEventListener('keydown', event => {
-    if (event.ctrlKey || event.metaKey || event.altKey) return;
+    // Many keyboards need Option or AltGr for a bracket.
+    const isBracket = event.altKey && '[]'.includes(event.key);
+    if (event.metaKey || (!isBracket && (event.ctrlKey || event.altKey))) return;
     const isTyping = event.target.matches('input[type=number], select');
     if (isTyping && event.key !== 'Escape') return;
     if (event.key === ' ' && event.target.matches('button, summary')) return;
