@@ -146,7 +146,12 @@ pub enum Trigger {
     /// Message `id` was a reply to a client that had already given up.
     LateReply { id: u64 },
     /// A line was not a valid message. `line` is an excerpt, and `problem` is human-readable.
-    Malformed { line: String, problem: String },
+    Malformed {
+        line: String,
+        problem: String,
+        /// Whether Maelstrom may accept the line.
+        is_stricter: bool,
+    },
 }
 
 /// An operation's invocation or outcome.
@@ -166,6 +171,11 @@ pub enum Stage {
 }
 
 impl Trigger {
+    /// Whether Maelstrom might have gone on reading.
+    pub fn is_stricter(&self) -> bool {
+        matches!(self, Trigger::Malformed { is_stricter, .. } if *is_stricter)
+    }
+
     pub fn finding_kind(&self) -> FindingKind {
         match self {
             Trigger::LateReply { .. } => FindingKind::LateReply,
@@ -479,10 +489,17 @@ impl Trigger {
                 object.word("why", "late-reply");
                 object.int("id", *id as i64);
             }
-            Trigger::Malformed { line, problem } => {
+            Trigger::Malformed {
+                line,
+                problem,
+                is_stricter,
+            } => {
                 object.word("why", "malformed");
                 object.text("line", line);
                 object.text("problem", problem);
+                if *is_stricter {
+                    object.value("stricter", &Json::Bool(true));
+                }
             }
         }
     }
@@ -495,6 +512,7 @@ impl Trigger {
             "malformed" => Some(Trigger::Malformed {
                 line: event.get("line")?.as_str()?.into(),
                 problem: event.get("problem")?.as_str()?.into(),
+                is_stricter: event.get("stricter").is_some(),
             }),
             _ => None,
         }

@@ -38,6 +38,7 @@ mod overdue;
 mod phases;
 mod probe;
 mod progress;
+mod repairs;
 mod replies;
 mod requests;
 mod setbacks;

@@ -26,6 +26,26 @@ const CASES: &[Case] = &[
         ])],
     },
     Case {
+        behaviour: "sends a list as a body, which Maelstrom tolerates",
+        bug: ReceivesAny(|message| write_midway(message, r#"{"src":"n1","dest":"n1","body":[]}"#)),
+        runs: &[
+            maelstrom("n1", "efficient").fails_with(&["must be an object", "!Maelstrom can"]),
+            maelstrom("n1", "test -w broadcast --rate 100")
+                .fails_with(&["must be an object", "!make Maelstrom"]),
+        ],
+    },
+    Case {
+        behaviour: "repeats msg_id, first as null",
+        bug: Sends(&["read_ok"], |reply| {
+            let line = String::from_utf8_lossy(reply.line);
+            Effect::Deliver(
+                line.replace(r#""type""#, r#""msg_id":null,"msg_id":1,"type""#)
+                    .into(),
+            )
+        }),
+        runs: &[strict(ALL, "workload broadcast").passes()],
+    },
+    Case {
         behaviour: "writes a blank line",
         bug: Sends(&["read_ok"], |reply| {
             Effect::Deliver([b"\n", reply.line].concat())
