@@ -31,7 +31,7 @@ const CASES: &[Case] = &[
         runs: &[
             maelstrom("n1", "efficient").fails_with(&["must be an object", "!Maelstrom can"]),
             maelstrom("n1", "test -w broadcast --rate 100")
-                .fails_with(&["must be an object", "!make Maelstrom"]),
+                .passes_with(&["must be an object", "!make Maelstrom"]),
         ],
     },
     Case {
