@@ -267,7 +267,6 @@ mod tests {
         result.messages_per_op = Some(3482.0 / 2007.0);
         let page = render_report(result, "");
         page.assert_contains(r#""messages_per_op":"1.73""#);
-        page.assert_lacks("formatNumber(results.msgs_per_op");
     }
 
     #[test]

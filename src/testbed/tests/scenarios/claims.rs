@@ -41,6 +41,12 @@ const OPTIONS: [(&str, &[&str]); 8] = [
     ("--seed", &["1", "2", "3", "4", "5", "6", "7", "8"]),
 ];
 
+// The words with which a verdict makes a claim. The tests look for their absence.
+const MEETS: &str = "meets";
+const MISSES: &str = "misses";
+const DESPITE: &str = " despite ";
+const KILL: &str = "kill";
+
 fn run(line: &str) -> ExplainedRun {
     let options = parse_run(&format!("{line} --virtual")).nth_run(0);
     in_scratch_dir(|dir| {
@@ -81,11 +87,11 @@ fn check_claims(seeds: Range<u64>) {
         let is_lucky = run.counts.server.dropped > 0 && run.counts.has_write_in_partition;
         let is_untested_flood = line.contains("flood") && !is_lucky;
         let has_survived = verdict
-            .split_once(" despite ")
-            .is_some_and(|(_, faults)| faults.contains("kill") || is_untested_flood);
+            .split_once(DESPITE)
+            .is_some_and(|(_, faults)| faults.contains(KILL) || is_untested_flood);
         let warnings = run.warnings().concat();
         let admits = ["had a client", "partition", "killed"].map(|it| warnings.contains(it));
-        if verdict.contains("meets") || (has_survived && !admits.contains(&true)) {
+        if verdict.contains(MEETS) || (has_survived && !admits.contains(&true)) {
             overclaims.push(format!("seed {seed}: {line} --virtual\n  {verdict}"));
         }
     }
@@ -101,6 +107,19 @@ fn no_ordinary_options_make_a_verdict_claim_too_much() {
 const SMALL: &str = "--node-count 3 --rate 50 --time-limit 4";
 
 #[test]
+fn true_claims_have_the_words_that_these_tests_look_for() {
+    let mut efficient = run("efficient --bin star");
+    efficient.verdict_line().assert_contains(MEETS);
+    efficient.result.messages_per_op = Some(34.0);
+    efficient.verdict_line().assert_contains(MISSES);
+
+    let killed = run("test -w broadcast --nemesis kill --node-count 3 --rate 5 --time-limit 20");
+    let verdict = killed.verdict_line();
+    let (_, faults) = verdict.split_once(DESPITE).expect(&verdict);
+    faults.assert_contains(KILL);
+}
+
+#[test]
 fn another_load_is_told_what_the_challenges_need() {
     let needs = "--node-count 25 --rate 100 --time-limit 20";
     for (command, label) in [
@@ -112,7 +131,7 @@ fn another_load_is_told_what_the_challenges_need() {
         let verdict = run.verdict_line();
         verdict.assert_starts_with(label);
         verdict.assert_ends_with(needs);
-        assert!(!verdict.contains("meets") && !verdict.contains("misses"));
+        assert!(!verdict.contains(MEETS) && !verdict.contains(MISSES));
         assert_eq!(screen(&run).matches(needs).count(), 1);
 
         let json = r#""differing_options":["--node-count","--rate","--time-limit"]"#;
@@ -173,7 +192,7 @@ fn a_kill_before_the_first_write_is_not_counted() {
             "test -w {workload} --nemesis kill {SMALL} --seed 1"
         ));
         assert!(run.exits_successfully() && run.counts.faults.len() == 1);
-        run.verdict_line().assert_lacks("despite");
+        run.verdict_line().assert_lacks(DESPITE);
         screen(&run).assert_contains("warning: no killed node");
     }
 }
