@@ -116,6 +116,14 @@ fn the_report_works_in_a_browser() {
         "a maximum above the latency target is explained",
         "/400 ms.*First round trip 4.. ms: within its limit of 446 ms/.test($('target').textContent)",
     );
+    page.open(
+        "slower",
+        "workload broadcast --virtual --latency 250 --time-limit 3",
+    );
+    page.check(
+        "probes outside the tree hide no batches",
+        "hubcast.departures.length > 0",
+    );
     page.finish();
 }
 

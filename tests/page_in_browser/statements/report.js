@@ -204,6 +204,8 @@ const checkValues = asked => {
   for (let node = 0; results.verdict === 'PASS' && node < results.nodes; node++) {
     const [has, of] = numbersIn(numberAtNode(node));
     expect('nothing is missing after a PASS', has === of, node, numberAtNode(node));
+    if (finals.size && !isForeign && (finals.has(node) || !isStar))
+      expect('a node is full after a PASS', fillLevel(node) >= 1, node);
   }
 };
 

@@ -63,6 +63,7 @@ fn draw_command(seed: u64) -> String {
         &[
             "--latency 0",
             "--latency 100",
+            "--latency 250",
             "--latency 50 --latency-dist exponential",
         ],
         &["", "", "--loss 0.2", "--duplicate 0.2"],
@@ -75,8 +76,10 @@ fn draw_command(seed: u64) -> String {
         &["--nemesis-interval 1", "--nemesis-interval 3"],
         &["--quirks yes", "--quirks no"],
     ];
+    // Some nodes may have no client, where the workload allows that.
+    let clients = if seed % 4 == 3 { "2" } else { "2n" };
     let options = choices.map(|it| random.pick(it)).join(" ");
     format!(
-        "test -w {subject} --virtual --time-limit 8 --rate 15 --concurrency 2n --seed {seed} {options}"
+        "test -w {subject} --virtual --time-limit 8 --rate 15 --concurrency {clients} --seed {seed} {options}"
     )
 }

@@ -21,8 +21,9 @@ const showTreeLegend = () => {
   if (suspectCounts.some(list => list.length > 1))
     marks.push(['suspect', 'suspected by the node at this end']);
   if (backupLinks.size) marks.push(['backup hub', 'backup hub, and backup links']);
+  const unread = laneOrder.some(lacksReads) ? ', or received if it has no client' : '';
   if (!showsReads) marks.push(['node', `fill: share of all ${ITEMS} received`]);
-  else if (hasReads) marks.push(['node', `fill: share of all ${ITEMS} in its last read`]);
+  else if (hasReads) marks.push(['node', `fill: share of all ${ITEMS} in its last read${unread}`]);
   const items = marks.map(([mark, text]) => legendItem(mark, text));
   if (hasQueues) {
     const forTalk = [

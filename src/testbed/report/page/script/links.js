@@ -115,6 +115,8 @@ const countNodes = arrived => arrived.filter(([node]) => !isService(node)).lengt
 // The results of the reads from each node, if the report shows them: {t, shown, of}.
 const reads = Array.from({length: serverCount}, () => []);
 const readAt = (node, t) => reads[node].findLast(read => read.t <= t);
+// A node without a client is never read. After a PASS, it is filled by what it has received.
+const lacksReads = node => !isForeign && data.outcome === 'PASS' && !reads[node].length;
 
 // Each message with its arrival, sorted by send time: [message, time, fate, event]. A duplicated
 // message arrives twice, and one that is still in flight has no fate or event.

@@ -40,7 +40,7 @@ const addRateChart = () => {
   addChart({
     title: 'Messages per second',
     about: [
-      `The areas show messages between nodes, by kind: ${formatNumber(messageCount)} in total.${extra}`,
+      `The areas show messages between nodes, by kind: ${formatNumber(messageCount)} in ${data.has_all_lines ? 'total' : 'this report'}.${extra}`,
       'The line shows client requests and replies, which bypass the network.',
     ].join(' '),
     legend: [...kinds.map(kind => ['area', names[kind], kind]), ['line', 'clients', 'client']],

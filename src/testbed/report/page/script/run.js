@@ -128,5 +128,5 @@ const showsReads = isForeign || isNumbered || data.outcome !== 'PASS' || killCou
 // neighbours. The full node does just that only with a set's values, and while all is well.
 const isHealthy =
   events.kind.every(kind => [SEND, RECEIVE, REQUEST, REPLY].includes(kind)) &&
-  messages.src.every((src, i) => neighbours[src].includes(messages.dest[i]));
+  messages.src.every((src, i) => !messages.items[i].length || neighbours[src].includes(messages.dest[i]));
 const hasQueues = isStar || (isHubcast && !isNumbered && isHealthy);

@@ -201,7 +201,7 @@ const keepsPickedItem = (node, hasArrived) => {
 // program, that its last read has shown. If an item is picked, it is all or nothing.
 const fillLevel = (node, arrival) => {
   if (tree.arrived) return keepsPickedItem(node, Boolean(arrival)) ? 1 : 0;
-  if (showsReads) {
+  if (showsReads && !lacksReads(node)) {
     const read = readAt(node, tree.t);
     return read?.of ? read.shown / read.of : 0;
   }
