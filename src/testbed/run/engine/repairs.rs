@@ -1,5 +1,5 @@
 //! Rewrites a node's JSON as Maelstrom's parser reads it, where that differs from
-//! [ours](hubcast::json). The rest of the testbed sees only the result.
+//! [ours](hubcast::json). The checkers see only the result.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
