@@ -541,6 +541,14 @@ pub fn read_pair(json: &Json<'_>) -> Option<(i64, i64)> {
     }
 }
 
+/// Reads a polled `[offset, message]`. An offset that does not fit in an `i64` is `None`.
+pub fn read_log_entry(json: &Json<'_>) -> Option<(Option<i64>, i64)> {
+    match json.as_array()? {
+        [offset, message] => Some((offset.as_int(), message.as_int()?)),
+        _ => None,
+    }
+}
+
 /// A client's number, such as 12 for `c12`.
 pub fn client_number(name: &str) -> Option<usize> {
     name.strip_prefix('c')?.parse().ok()

@@ -57,7 +57,7 @@ const describeReply = ({kind, value}, body) => {
   if (body.type !== `${kind}_ok`) return undefined;
   if (kind === 'broadcast' || kind === 'add') return '';
   if (kind === 'send')
-    return Number.isInteger(body.offset) ? ` that ${value} has offset ${body.offset}` : undefined;
+    return isInteger(body.offset) ? ` that ${value} has offset ${body.offset}` : undefined;
   if (kind === 'txn' && isListOfLists(body.txn)) return `: ${describeTxn(body.txn, true)}`;
   if (isCounter()) return isInteger(body.value) ? `: ${body.value}` : undefined;
   if (kind === 'read' && Array.isArray(body.messages))
@@ -153,7 +153,7 @@ const rejectRequest = ({t: at, node, value}, key) => {
 /** @type {(moment: Moment, node: number, request: ClientRequest, body: any) => void} */
 const confirmRequest = (moment, node, request, body) => {
   request.confirmed = moment;
-  if (request.kind === 'send' && Number.isInteger(body.offset)) request.offset = body.offset;
+  if (request.kind === 'send' && isInteger(body.offset)) request.offset = body.offset;
   if (request.kind !== 'txn' || !isListOfLists(body.txn)) return;
   request.txn = body.txn;
   const known = new Map(
