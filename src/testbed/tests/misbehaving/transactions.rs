@@ -76,6 +76,13 @@ const CASES: &[Case] = &[
         ],
     },
     Case {
+        behaviour: "replies with nothing but a write of a string",
+        bug: Sends(&["txn_ok"], |reply| {
+            reply.deliver_with("txn", Json::parse(br#"[["w",1,"x"]]"#).unwrap())
+        }),
+        runs: &[maelstrom(ALL, "workload txn-rw-register").fails_with(&["empty-transaction-graph"])],
+    },
+    Case {
         behaviour: "calls its reads appends",
         bug: Sends(&["txn_ok"], |reply| {
             change_reads(reply, 0, Json::String("append".into()), |_| true)

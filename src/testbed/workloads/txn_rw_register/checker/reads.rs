@@ -49,10 +49,13 @@ impl HistoryAnalysis<'_> {
                         self.check_read(Read { reader, key, value }, known.get(&key).copied());
                         known.entry(key).or_insert(Known::Read(value));
                     }
-                    RegisterOp::Other(key) | RegisterOp::OtherWrite(key) => self.problems.add_stricter(format!(
-                        "T{reader} at {} has a value for key {key} that is not a 64-bit integer",
-                        reply.node
-                    )),
+                    RegisterOp::Other(key) | RegisterOp::OtherWrite(key) => {
+                        self.problems.add_stricter(format!(
+                            "T{reader} at {} has a value for key {key} that is not a 64-bit \
+                             integer",
+                            reply.node
+                        ));
+                    }
                 }
             }
         }
