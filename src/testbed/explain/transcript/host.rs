@@ -7,7 +7,7 @@ use hubcast::json::Json;
 use hubcast::message::Message;
 use hubcast::time::Instant;
 
-use super::{Cause, LaneMark, RequestStage, Style, Topic, Tracer};
+use super::{Cause, RequestStage, Tracer};
 use crate::nodes::cluster::Next;
 use crate::nodes::{Host, MAX_WATCHED, NodeState};
 use crate::story::Action;
@@ -177,14 +177,7 @@ impl Tracer<'_> {
         if was_queued {
             let item = self.item();
             let words = format!("n{node} receives the queued {item} {value} from its client");
-            let topic = Topic::Request(RequestStage::Dequeued, Some(value));
-            self.line_about(
-                topic,
-                None,
-                Style::Plain,
-                &[(node, LaneMark::Client)],
-                &words,
-            );
+            self.add_request(node, RequestStage::Dequeued, value, &words);
         }
         self.take_turn(node, line, None)
     }
@@ -219,14 +212,7 @@ impl Tracer<'_> {
             None => body.text("text").unwrap_or("an error").into(),
         };
         let words = format!("n{node} replies to its client: {reply}");
-        let topic = Topic::Request(RequestStage::Replied, Some(value));
-        self.line_about(
-            topic,
-            None,
-            Style::Bold,
-            &[(node, LaneMark::Client)],
-            &words,
-        );
+        self.add_request(node, RequestStage::Replied, value, &words);
     }
 
     /// The noun for what clients send: values or log messages.

@@ -36,14 +36,23 @@ impl Tracer<'_> {
             self.queued_values.insert(value);
         }
         let words = format!("a client sends n{node} the {item} {value}{reply}");
-        let topic = Topic::Request(RequestStage::Sent, Some(value));
-        self.line_about(
-            topic,
-            None,
-            Style::Plain,
-            &[(node, LaneMark::Client)],
-            &words,
-        );
+        self.add_request(node, RequestStage::Sent, value, &words);
+    }
+
+    /// Adds a sentence about a request with this `value` that has reached `stage`.
+    pub(super) fn add_request(
+        &mut self,
+        node: usize,
+        stage: RequestStage,
+        value: i64,
+        words: &str,
+    ) {
+        let style = match stage {
+            RequestStage::Sent | RequestStage::Dequeued => Style::Plain,
+            RequestStage::Replied => Style::Bold,
+        };
+        let topic = Topic::Request(stage, Some(value));
+        self.line_about(topic, None, style, &[(node, LaneMark::Client)], words);
     }
 }
 
