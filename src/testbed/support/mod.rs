@@ -6,5 +6,6 @@ pub mod html;
 pub mod ids;
 pub mod output;
 pub mod rng;
+pub mod svg_text;
 pub mod terminal;
 pub mod words;

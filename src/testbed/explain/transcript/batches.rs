@@ -34,13 +34,8 @@ pub(super) struct Announcement {
 impl Tracer<'_> {
     /// Predicts the schedule of a node that handles a message from `src`, or else from a client.
     pub(super) fn forecast_schedule(&self, node: usize, src: Option<usize>) -> Schedule {
-        let direction = if node == HUB {
-            Direction::Leaves
-        } else {
-            Direction::Hub
-        };
         Schedule {
-            flush_at: self.forecast_flush(node, direction),
+            flush_at: self.forecast_flush(node, direction_of(node)),
             knows_round_trip: src.is_some_and(|src| self.is_measured(node, src)),
         }
     }
@@ -80,6 +75,22 @@ impl Tracer<'_> {
         self.announce_batch(node, &words);
     }
 
+    /// Ends the batch of `node` if the turn that logged `events` flushed it, or left it nothing to
+    /// send.
+    pub(super) fn note_end_of_batch(&mut self, node: usize, events: &[Event]) {
+        if self.transcript.open_batches(node).next().is_none() {
+            return;
+        }
+
+        let (direction, now) = (direction_of(node), self.last_event);
+        let has_flushed = events.contains(&Event::Departs(direction));
+        if has_flushed || self.forecast_flush(node, direction).is_none() {
+            self.transcript
+                .open_batches(node)
+                .for_each(|end| *end = Some(now));
+        }
+    }
+
     /// Says that a node has begun to hold values, which it will send `at` that time.
     fn describe_new_batch(&self, node: usize, at: Instant) -> String {
         let wait = self.printed_wait(at);
@@ -109,6 +120,9 @@ impl Tracer<'_> {
         let sentence = self.transcript.sentences.len();
         let start = self.transcript.text.len();
         self.line(Style::Plain, &[(node, LaneMark::Batch)], words);
+        self.transcript
+            .batches
+            .insert((node, self.last_event), None);
 
         if node == HUB {
             let text = start..self.transcript.text.len();
@@ -119,9 +133,19 @@ impl Tracer<'_> {
     /// Removes the sentences about the hub's batch, last first so that the positions stay valid.
     fn retract_announcements(&mut self) {
         for Announcement { sentence, text } in self.announcements.drain(..).rev() {
-            self.transcript.sentences.remove(sentence);
+            let sentence = self.transcript.sentences.remove(sentence);
+            self.transcript.batches.remove(&(HUB, sentence.at));
             self.transcript.text.drain(text);
         }
+    }
+}
+
+/// Where a node's batches go.
+fn direction_of(node: usize) -> Direction {
+    if node == HUB {
+        Direction::Leaves
+    } else {
+        Direction::Hub
     }
 }
 

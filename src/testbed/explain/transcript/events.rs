@@ -17,6 +17,7 @@ impl Tracer<'_> {
             return self.describe_log_events(node, &events);
         }
 
+        self.note_end_of_batch(node, &events);
         for event in &events {
             if matches!(event, Event::Departs(Direction::Leaves)) {
                 self.describe_flush(node);
@@ -34,7 +35,6 @@ impl Tracer<'_> {
 
     /// Describes the flush of a batch, unless it sends nothing.
     fn describe_flush(&mut self, node: usize) {
-        self.transcript.flushes.insert((node, self.last_event));
         let is_sent = |line| has_items(node, line);
         if self.simulation.cluster.outgoing(node).any(is_sent) {
             let words = format!("n{node}'s batch departs: one delta to each leaf that is behind");

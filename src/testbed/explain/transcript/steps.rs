@@ -18,7 +18,7 @@ impl Tracer<'_> {
                 if let Some((node, words)) = describe_fault(step, nodes, has_journal, &self.cut) {
                     self.line(Style::Bold, &[(node, LaneMark::Fault)], &words);
                     step.change_cuts(nodes, &mut self.cut);
-                    self.transcript.faults.push((self.last_event, step.clone()));
+                    self.transcript.add_fault(self.last_event, step);
                 }
             }
         }

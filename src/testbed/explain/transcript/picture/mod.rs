@@ -4,6 +4,8 @@
 //! right. Each event gets a row tall enough for its sentences; idle time is skipped. The picture
 //! has its own background, and supports dark mode.
 
+mod legend;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -12,9 +14,11 @@ use super::{Fate, HUB, Kind, LaneMark, Transcript, Transfer, spaced};
 use crate::explain::causes::diagram::Sentence;
 use crate::story::{Action, Story};
 use crate::support::html::escape_html;
+use crate::support::svg_text::wrap;
 use crate::support::words::join;
 use crate::world::network::Timing;
 use hubcast::time::Instant;
+use legend::Symbol;
 
 /// The widest image that a README displays without scaling. All sizes here are in pixels.
 const WIDTH: usize = 900;
@@ -27,6 +31,7 @@ const CLOCK_X: usize = 12;
 
 /// The x position of the dots that mark a pause, between two times.
 const PAUSE_X: usize = 40;
+const PAUSE_DOTS: &str = "\u{22EE}";
 
 /// The first lane's x position. The times and the hub's value labels go to its left.
 const FIRST_LANE: usize = 150;
@@ -49,7 +54,7 @@ const LINE_HEIGHT: u64 = 20;
 /// How far below a row its text's baseline goes, to centre the letters on the row.
 const BASELINE: u64 = 5;
 
-/// The distance from the nodes' names to the first row, and between the legend's two lines.
+/// The distance from the nodes' names to the first row, and between the legend's lines.
 const SPACED_LINE_HEIGHT: u64 = LINE_HEIGHT + 4;
 
 /// The space between the nodes' names and their lanes.
@@ -73,17 +78,6 @@ const TITLE_CHAR_WIDTH: usize = 9;
 /// The colour used for faults and dropped messages.
 const FAULT_COLOUR: &str = "#bb3a06";
 
-/// The colour of the band across all lanes while any link is cut.
-const PARTITION_COLOUR: &str = "#f8e9e3";
-
-/// The colour and width of the bar on a lane while its node is down.
-const DOWNTIME_COLOUR: &str = "#e0a58e";
-const DOWNTIME_WIDTH: usize = 8;
-
-/// The colour and width of the bar on a lane while its node holds a batch.
-const BATCH_COLOUR: &str = "#a9d0ec";
-const BATCH_WIDTH: usize = 16;
-
 /// The radius of the dot where a message arrives.
 const ARRIVAL_RADIUS: u64 = 4;
 
@@ -96,23 +90,35 @@ const CLOCK_STYLE: &str = "fill=\"#58616b\"";
 /// The CSS filter for dark mode. The rotation restores each colour's hue.
 const DARK_FILTER: &str = "invert(.93) hue-rotate(180deg)";
 
-/// The kinds of messages, in the order of the legend.
-const KINDS: [Kind; 5] = [
-    Kind::Delta,
-    Kind::Ack,
-    Kind::Retransmission,
-    Kind::GapReport,
-    Kind::Digest,
-];
+/// A coloured area along a lane.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Bar {
+    /// The node holds a batch.
+    Batch,
+    /// The node is down.
+    Downtime,
+    /// Some link is cut. These bars join into a band across all lanes.
+    Partition,
+}
 
-/// The marks on the lanes, with their meanings in the legend.
-const MARKS: [(LaneMark, &str); 5] = [
-    (LaneMark::Client, "client request"),
-    (LaneMark::Batch, "batch that waits for more values"),
-    (LaneMark::Flush, "flush of the batch"),
-    (LaneMark::Event, "event or decision of a node"),
-    (LaneMark::Fault, "step of the story"),
-];
+impl Bar {
+    fn colour(self) -> &'static str {
+        match self {
+            Bar::Batch => "#a9d0ec",
+            Bar::Downtime => "#e0a58e",
+            Bar::Partition => "#f8e9e3",
+        }
+    }
+
+    /// Its width, if lanes are `pitch` apart.
+    fn width(self, pitch: usize) -> usize {
+        match self {
+            Bar::Batch => 16,
+            Bar::Downtime => 8,
+            Bar::Partition => pitch,
+        }
+    }
+}
 
 /// How one kind of message is drawn, and its name in the legend.
 struct Pen {
@@ -126,7 +132,7 @@ impl Pen {
         let (name, colour, dashes) = match kind {
             Kind::Delta => ("delta", "#0072b2", "none"),
             Kind::Ack => ("ack alone", "#008565", "6 3"),
-            Kind::Retransmission => ("retransmission", "#9c5c00", "none"),
+            Kind::Retransmission => ("retransmission", "#9c5c00", "14 3"),
             Kind::GapReport => ("gap report", "#806600", "2 3"),
             Kind::Digest => ("digest (sync)", "#6b4fc8", "9 3 2 3"),
         };
@@ -154,6 +160,8 @@ struct Picture {
     text_x: usize,
     /// The time that [`LATENCY_HEIGHT`] stands for.
     latency_micros: u64,
+    /// What has been drawn, for the legend.
+    symbols: BTreeSet<Symbol>,
 }
 
 /// Renders a trace as SVG.
@@ -170,14 +178,15 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     // Each of these layers covers the ones before it.
     picture.draw_faults(story, &transcript.faults, bottom);
     picture.draw_lanes(story.nodes, top + GAP_ABOVE_LANES, bottom);
-    picture.draw_batch_waits(transcript);
+    picture.draw_batches(transcript, bottom);
     let delivered = picture.draw_messages(transcript);
     picture.draw_marks(&transcript.sentences);
-    for ((node, y), values) in delivered {
-        picture.draw_values(node, y, &values);
+    for (&(node, y), values) in &delivered {
+        let has_neighbour = delivered.contains_key(&(node + 1, y));
+        picture.draw_values(node, y, values, has_neighbour);
     }
 
-    let height = picture.draw_legend(transcript, bottom + GAP_BELOW_LANES);
+    let height = picture.draw_legend(bottom + GAP_BELOW_LANES);
     picture.into_svg(&title, height)
 }
 
@@ -185,44 +194,6 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
 fn read_title(story: &Story) -> String {
     let comments = story.text.lines().map_while(|line| line.strip_prefix('#'));
     join(comments.map(str::trim), " ")
-}
-
-/// Wraps `text` into lines that fit `columns`: at a space if there is one, or else within a word.
-fn wrap(mut text: &str, columns: usize) -> Vec<String> {
-    let mut lines = Vec::new();
-    while let Some((end, next)) = find_overflow(text, columns) {
-        let space = text[..end + next.len_utf8()].rfind(' ');
-        let (line, rest) = text.split_at(space.unwrap_or(end));
-        lines.push(line.into());
-        text = rest.trim_start();
-    }
-    lines.push(text.into());
-    lines
-}
-
-/// The first character that does not fit `columns`, by count or by width, with its offset in bytes.
-fn find_overflow(text: &str, columns: usize) -> Option<(usize, char)> {
-    let (mut count, mut width) = (0, 0.0);
-    text.char_indices().find(|&(_, character)| {
-        count += 1;
-        width += estimate_width(character);
-        count > columns || width > columns as f64
-    })
-}
-
-/// A generous guess at a character's width, in columns. SVG cannot wrap text, and only the viewer
-/// knows the font.
-fn estimate_width(character: char) -> f64 {
-    match character {
-        ' ' | 'i' | 'j' | 'l' | '.' | ',' => 0.55,
-        'f' | 'r' | 't' | ':' | ';' | '(' | ')' | '[' | ']' | '-' => 0.75,
-        'm' | 'w' | 'M' | 'W' | '@' | '%' => 1.85,
-        'A'..='Z' | '&' => 1.5,
-        ..='~' => 1.15,
-        // Symbols and emoji are even wider than Chinese characters.
-        '\u{2190}'..='\u{2BFF}' | '\u{10000}'.. => 2.5,
-        _ => 2.0,
-    }
 }
 
 /// The lines of text at each time, in microseconds. A message gets rows for its arrow, but no text
@@ -259,6 +230,7 @@ impl Picture {
             pitch,
             text_x: FIRST_LANE + pitch * gaps + LABELS_WIDTH,
             latency_micros: (story.latency.as_micros() as u64).max(MIN_LATENCY_MICROS),
+            symbols: BTreeSet::new(),
         }
     }
 
@@ -331,12 +303,14 @@ impl Picture {
         if !is_long_pause {
             return next_y;
         }
-        self.text(PAUSE_X, next_y - DOTS_RAISED_BY, CLOCK_STYLE, "\u{22EE}");
+        self.text(PAUSE_X, next_y - DOTS_RAISED_BY, CLOCK_STYLE, PAUSE_DOTS);
+        self.symbols.insert(Symbol::Pause);
         next_y + LINE_HEIGHT / 2
     }
 
-    /// Labels a lane with values, or with their number if they do not fit.
-    fn draw_values(&mut self, node: usize, y: u64, values: &[i64]) {
+    /// Labels a lane with values, or with their number if they are many. `has_neighbour` says whether
+    /// the next lane has a label in the same row.
+    fn draw_values(&mut self, node: usize, y: u64, values: &[i64], has_neighbour: bool) {
         const MAX_CHARS: usize = 8;
         const DISTANCE_FROM_LANE: usize = 13;
 
@@ -350,8 +324,16 @@ impl Picture {
         } else {
             (self.lane(node) + DISTANCE_FROM_LANE, "start")
         };
+
+        // Labels that would run into each other go above and below the row in turn.
+        let is_too_wide = DISTANCE_FROM_LANE + text.len() * TITLE_CHAR_WIDTH > self.pitch;
+        let shift = match node {
+            _ if node == HUB || !has_neighbour || !is_too_wide => "",
+            _ if node.is_multiple_of(2) => " dy=\"14\"",
+            _ => " dy=\"-14\"",
+        };
         let style = format!(
-            "text-anchor=\"{anchor}\" fill=\"#0072b2\" stroke=\"#fff\" stroke-width=\"4\" \
+            "text-anchor=\"{anchor}\"{shift} fill=\"#0072b2\" stroke=\"#fff\" stroke-width=\"4\" \
              paint-order=\"stroke\" font-weight=\"600\""
         );
         self.text(x, y + BASELINE, &style, &text);
@@ -367,11 +349,13 @@ impl Picture {
         self.out += &format!("<line x1=\"{x1}\" y1=\"{y1}\" x2=\"{x2}\" y2=\"{y2}\" {style}/>\n");
     }
 
-    fn bar(&mut self, node: usize, rows: Range<u64>, width: usize, colour: &str) {
+    fn bar(&mut self, node: usize, rows: Range<u64>, bar: Bar) {
         if rows.is_empty() {
             return;
         }
+        self.symbols.insert(Symbol::Bar(bar));
 
+        let (width, colour) = (bar.width(self.pitch), bar.colour());
         let x = self.lane(node) - width / 2;
         let (y, height) = (rows.start, rows.end - rows.start);
         let size = format!("width=\"{width}\" height=\"{height}\"");
@@ -387,9 +371,9 @@ impl Picture {
         FIRST_LANE + self.pitch * node
     }
 
-    /// The y position of a time.
+    /// The y position of a time: that of its row, or else of the last one before it.
     fn row(&self, at: Instant) -> u64 {
-        self.rows.get(&at).copied().unwrap_or_default()
+        self.rows.range(..=at).next_back().map_or(0, |(_, y)| *y)
     }
 
     /// Draws a band across all lanes while any link is cut, and a bar on a node's lane while it is
@@ -407,12 +391,12 @@ impl Picture {
                 // Stop at the next link change, which draws its own band.
                 let end = self.find_row(later_steps, changes_links).unwrap_or(bottom);
                 for node in 0..story.nodes {
-                    self.bar(node, start..end, self.pitch, PARTITION_COLOUR);
+                    self.bar(node, start..end, Bar::Partition);
                 }
             } else if let Action::Kill(node) = *action {
                 let is_restart = |action: &Action| *action == Action::Start(node);
                 let end = self.find_row(later_steps, is_restart).unwrap_or(bottom);
-                self.bar(node, start..end, DOWNTIME_WIDTH, DOWNTIME_COLOUR);
+                self.bar(node, start..end, Bar::Downtime);
             }
         }
     }
@@ -434,32 +418,16 @@ impl Picture {
         }
     }
 
-    /// Draws a bar for each period in which a batch waits for more items. It ends when the node
-    /// flushes, or when a step of the story, such as a kill, marks the node's lane.
-    fn draw_batch_waits(&mut self, transcript: &Transcript) {
-        let sentences = &transcript.sentences;
-        for (index, start) in sentences.iter().enumerate() {
-            let (Some(node), Some(LaneMark::Batch)) = (start.node(), start.mark()) else {
-                continue;
-            };
-
-            let ends_wait = |sentence: &Sentence| {
-                let is_flush = transcript.flushes.contains(&(node, sentence.at));
-                is_flush || sentence.mark() == Some(LaneMark::Fault)
-            };
-            let end = sentences[index..]
-                .iter()
-                .filter(|later| later.node() == Some(node) && later.at > start.at)
-                .find(|later| ends_wait(later));
-            if let Some(end) = end {
-                let rows = self.row(start.at)..self.row(end.at);
-                self.bar(node, rows, BATCH_WIDTH, BATCH_COLOUR);
-            }
+    /// Draws a bar while a batch waits for more values. One that never ends reaches down to `bottom`.
+    fn draw_batches(&mut self, transcript: &Transcript, bottom: u64) {
+        for (&(node, start), end) in &transcript.batches {
+            let rows = self.row(start)..end.map_or(bottom, |at| self.row(at));
+            self.bar(node, rows, Bar::Batch);
         }
     }
 
-    /// Draws the messages in the order in which they ended. Returns the delivered values by node
-    /// and y position.
+    /// Draws the messages in the order in which they ended. Returns the distinct values that they
+    /// delivered, by node and y position.
     fn draw_messages(&mut self, transcript: &Transcript) -> BTreeMap<(usize, u64), Vec<i64>> {
         let mut messages: Vec<&Transfer> = transcript.messages.values().collect();
         messages.sort_by_key(|message| message.end.map(|end| end.at));
@@ -469,11 +437,13 @@ impl Picture {
             let pen = Pen::of(message.kind);
             let start = (self.lane(message.src), self.row(message.sent));
             let x = self.lane(message.dest);
+            self.symbols.insert(Symbol::Line(message.kind));
 
             // A queued message ends in a ring, and gets its dot when the node is back.
             if let Some(queued) = message.queued {
                 self.line(start, (x, self.row(queued)), &pen.stroke());
                 self.ring(x, self.row(queued), pen.colour);
+                self.symbols.insert(Symbol::Ring);
             }
 
             match message.end.map(|end| (end.fate, end.at)) {
@@ -483,21 +453,25 @@ impl Picture {
                         self.line(start, (x, y), &pen.stroke());
                     }
                     self.dot(x, y, ARRIVAL_RADIUS, pen.colour);
-                    delivered
-                        .entry((message.dest, y))
-                        .or_default()
-                        .extend(&message.values);
+                    self.symbols.insert(Symbol::Dot);
+                    let values = delivered.entry((message.dest, y)).or_default();
+                    values.extend(&message.values);
                 }
                 Some((Fate::Dropped, at)) => self.draw_drop(message, at),
                 // A message that is in flight at the end stops short, like a dropped one.
                 None if message.queued.is_none() => {
                     let end = ((start.0 * 7 + x * 3) / 10, start.1 + LINE_HEIGHT);
                     self.line(start, end, &pen.stroke());
+                    self.symbols.insert(Symbol::Stub);
                 }
                 None => {}
             }
         }
 
+        for values in delivered.values_mut() {
+            let mut seen = BTreeSet::new();
+            values.retain(|value| seen.insert(*value));
+        }
         delivered.retain(|_, values| !values.is_empty());
         delivered
     }
@@ -506,20 +480,22 @@ impl Picture {
     fn draw_drop(&mut self, message: &Transfer, at: Instant) {
         let (start_x, start_y) = (self.lane(message.src), self.row(message.sent));
 
-        // Random drops happen at send time, so the cross is near the sender. Drops caused by a
-        // partition or a down node happen on delivery, so it is near the receiver.
+        // Random drops happen at send time, and those by a partition or a down node on delivery.
         let is_early = at < message.sent + Duration::from_micros(self.latency_micros);
-        let (tenths_of_way, y) = if is_early {
-            (3, start_y + LATENCY_HEIGHT / 3)
+        let y = if is_early {
+            start_y + LATENCY_HEIGHT / 3
         } else {
             // A late message spans many rows, and its cross must stay beside the last one.
             let last_hop = (self.row(at) - start_y).min(2 * LATENCY_HEIGHT);
-            (8, self.row(at) - last_hop + last_hop * 8 / 10)
+            self.row(at) - last_hop + last_hop * 8 / 10
         };
-        let x = (start_x * (10 - tenths_of_way) + self.lane(message.dest) * tenths_of_way) / 10;
 
+        // The cross is just short of the receiver's lane. Elsewhere it would blame another node.
+        let (lane, gap) = (self.lane(message.dest), self.pitch / 5);
+        let x = start_x.clamp(lane - gap, lane + gap);
         self.line((start_x, start_y), (x, y), &Pen::of(message.kind).stroke());
         self.cross(x, y);
+        self.symbols.insert(Symbol::Cross);
     }
 
     fn ring(&mut self, x: usize, y: u64, colour: &str) {
@@ -533,70 +509,33 @@ impl Picture {
         self.line((x - 5, y + 5), (x + 5, y - 5), &style);
     }
 
-    /// Draws the mark of each sentence that is about a node, but not about a message.
+    /// Draws the mark of each sentence that is about a node, but not about a message. A node's marks
+    /// at one time go below each other, as their sentences do, but with a request's on the row.
     fn draw_marks(&mut self, sentences: &[Sentence]) {
+        let mut stacks: BTreeMap<(usize, Instant), BTreeSet<LaneMark>> = BTreeMap::new();
         for sentence in sentences.iter().filter(|each| each.message.is_none()) {
-            let (Some(node), Some(mark)) = (sentence.node(), sentence.mark()) else {
-                continue;
-            };
-
-            let (x, y) = (self.lane(node), self.row(sentence.at));
-            let colour = match mark {
-                LaneMark::Client => "#a2478a",
-                LaneMark::Fault => FAULT_COLOUR,
-                _ => "#1b2026",
-            };
-            self.dot(x, y, MARK_RADIUS, colour);
-            let style = "text-anchor=\"middle\" font-weight=\"700\" fill=\"#fff\"";
-            self.text(x, y + BASELINE, style, &mark.to_string());
-        }
-    }
-
-    /// Draws the legend at `y`, and returns the picture's height.
-    fn draw_legend(&mut self, transcript: &Transcript, y: u64) -> u64 {
-        self.draw_message_legend(&transcript.messages, y);
-
-        let sentences = transcript.sentences.iter();
-        let used: BTreeSet<LaneMark> = sentences.filter_map(Sentence::mark).collect();
-        let entries = MARKS
-            .iter()
-            .filter(|(mark, _)| used.contains(mark))
-            .map(|(mark, meaning)| format!("{mark} {meaning}"));
-        let words = join(entries, "   ");
-
-        let y = y + SPACED_LINE_HEIGHT;
-        self.text(MARGIN, y + BASELINE, "xml:space=\"preserve\"", &words);
-        y + LINE_HEIGHT
-    }
-
-    /// Draws a sample and a name for each kind of message that occurs, and for a dropped and a
-    /// queued one.
-    fn draw_message_legend(&mut self, messages: &BTreeMap<(usize, Timing), Transfer>, y: u64) {
-        const SAMPLE_WIDTH: usize = 30;
-        const CROSS_WIDTH: usize = 14;
-        const GAP: usize = 8;
-
-        let mut x = MARGIN;
-        for kind in KINDS {
-            if messages.values().any(|message| message.kind == kind) {
-                let pen = Pen::of(kind);
-                self.line((x, y), (x + SAMPLE_WIDTH, y), &pen.stroke());
-                x += SAMPLE_WIDTH + GAP;
-                self.text(x, y + BASELINE, "", pen.name);
-                x += pen.name.len() * CHAR_WIDTH + 2 * GAP;
+            if let Some((node, mark)) = sentence.node().zip(sentence.mark()) {
+                stacks.entry((node, sentence.at)).or_default().insert(mark);
             }
         }
 
-        let mut ends = messages.values().filter_map(|message| message.end);
-        if ends.any(|end| end.fate == Fate::Dropped) {
-            self.cross(x + GAP, y);
-            self.text(x + GAP + CROSS_WIDTH, y + BASELINE, "", "dropped");
-            x += CROSS_WIDTH + "dropped".len() * CHAR_WIDTH + 2 * GAP;
+        for ((node, at), marks) in stacks {
+            for (line, mark) in (0..).zip(marks) {
+                self.mark(self.lane(node), self.row(at) + line * LINE_HEIGHT, mark);
+            }
         }
-        if messages.values().any(|message| message.queued.is_some()) {
-            self.ring(x + GAP, y, Pen::of(Kind::Delta).colour);
-            self.text(x + GAP + CROSS_WIDTH, y + BASELINE, "", "queued");
-        }
+    }
+
+    fn mark(&mut self, x: usize, y: u64, mark: LaneMark) {
+        let colour = match mark {
+            LaneMark::Client => "#a2478a",
+            LaneMark::Fault => FAULT_COLOUR,
+            _ => "#1b2026",
+        };
+        self.dot(x, y, MARK_RADIUS, colour);
+        let style = "text-anchor=\"middle\" font-weight=\"700\" fill=\"#fff\"";
+        self.text(x, y + BASELINE, style, &mark.to_string());
+        self.symbols.insert(Symbol::Mark(mark));
     }
 }
 
