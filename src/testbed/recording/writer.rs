@@ -66,6 +66,8 @@ pub struct Recording {
     reads: ReadEncoder,
     /// Whether the recording also tracks changes to each node's values.
     pub has_values: bool,
+    /// Whether the nodes are full nodes with journals.
+    pub has_journals: bool,
     /// Set when the story begins, so that another thread can tell that the nodes are set up.
     pub has_begun: Arc<AtomicBool>,
     /// Each node's last recorded values.
@@ -94,6 +96,7 @@ impl Recording {
             history: LineFile::create(&dir.join(HISTORY)).map_err(to_failure)?,
             reads: ReadEncoder::default(),
             has_values: false,
+            has_journals: false,
             has_begun: Arc::default(),
             values: BTreeMap::new(),
             deadlines: BTreeMap::new(),
@@ -130,6 +133,7 @@ impl Recording {
             change,
             kind,
             nodes: nodes.to_vec(),
+            has_journals: self.has_journals,
         };
         self.record(now, event)
     }

@@ -68,6 +68,7 @@ impl Recorded<'_> {
             begun: now,
             ended: None,
             outcome: Completion::Unknown,
+            is_final: details.get(FINAL).is_some(),
             request: copy_details(details),
             answer: Json::Null,
             shown: None,

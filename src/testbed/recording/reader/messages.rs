@@ -203,7 +203,13 @@ impl<'a> Recorded<'a> {
                     partition.end = Some(now.time);
                 }
             }
-            RunEvent::Nodes { change, nodes, .. } => {
+            RunEvent::Nodes {
+                change,
+                nodes,
+                has_journals,
+                ..
+            } => {
+                self.has_journals = has_journals;
                 for node in nodes {
                     self.change_node(now, node, change);
                 }

@@ -55,6 +55,8 @@ pub struct Recorded<'a> {
     pub partitions: Vec<Partition>,
     /// When each node was down or paused.
     pub outages: Vec<Vec<Outage>>,
+    /// Whether the nodes that were killed are known to have had journals.
+    pub has_journals: bool,
     /// When the testbed stopped reading a node's output, in chronological order.
     pub unread: Vec<Unread>,
     /// When the machine starved a node or the testbed.
@@ -121,6 +123,8 @@ pub struct Operation<'a> {
     /// When the client got the reply, or gave up; `None` if the recording ends first.
     pub ended: Option<Mark>,
     pub outcome: Completion,
+    /// Whether it is part of a final read.
+    pub is_final: bool,
     /// The request details, from `history.jsonl`.
     pub request: Json<'a>,
     /// The reply details; `null` if there was no reply.

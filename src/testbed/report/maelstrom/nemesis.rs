@@ -86,6 +86,7 @@ fn convert(line: &Line, names: &[String]) -> Option<[NemesisOp; 2]> {
             change,
             kind,
             nodes,
+            ..
         } => {
             let nodes = nodes.iter().map(|&node| Edn::text(&names[node]));
             (change.name(), Edn::keyword(kind), Edn::vector(nodes))

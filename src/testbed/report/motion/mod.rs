@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use crate::explain::causes::flights::{End, Flight, Flights};
 use crate::support::html::escape_html;
+use crate::support::svg_text::wrap;
 use crate::support::words::plural;
 use hubcast::time::Instant;
 use layout::{Point, layout, min_distance};
@@ -21,11 +22,15 @@ const SIDE: f64 = 310.0;
 /// The space on each side of the square.
 const MARGIN: f64 = 40.0;
 
-/// The space above the square, for the title.
-const TOP: f64 = 66.0;
+/// The space above the square, without the title.
+const TOP: f64 = 44.0;
 
-/// The space below the square, for the count.
-const BOTTOM: f64 = 64.0;
+/// The height of a line of the title, and how many columns of its bold font fit above the square.
+const TITLE_HEIGHT: f64 = 22.0;
+const TITLE_COLUMNS: usize = 34;
+
+/// The space below the square, for the count and the legend.
+const BOTTOM: f64 = 92.0;
 
 /// The default playback time in seconds, excluding the pause.
 const PLAY_TIME: f64 = 6.0;
@@ -52,12 +57,19 @@ pub struct Scene {
 
 /// The light and dark colours. `m`, `u` and `x` are useful, redundant and dropped messages.
 const COLOURS: &str = "\
-text{text-anchor:middle;fill:#1f2328;font-size:18px}.s{font-size:11px}.b{fill:#fff}\
+text{text-anchor:middle;fill:#1f2328;font-size:18px}.s{font-size:11px}.l{font-size:13px;text-anchor:start}.b{fill:#fff}\
 .e{stroke:#d1d9e0;stroke-width:1.2}.n{fill:#fff;stroke:#57606a;stroke-width:1.5}.f{fill:#9ecae9}\
-#m{fill:#d55e00}#u{fill:#8c959f}#x{stroke:#cf222e;stroke-width:2.5}
-@media(prefers-color-scheme:dark){text{fill:#f0f6fc}.b,.n{fill:#0d1117}.e{stroke:#3d444d}\
-.n{stroke:#9198a1}.f{fill:#1f6feb}#m{fill:#ffa657}#u{fill:#656c76}#x{stroke:#ff7b72}}
+.m{fill:#d55e00}.u{fill:#fff;stroke:#6e7781;stroke-width:2}.x{stroke:#cf222e;stroke-width:2.5}
+@media(prefers-color-scheme:dark){text{fill:#f0f6fc}.b,.n,.u{fill:#0d1117}.e{stroke:#3d444d}\
+.n,.u{stroke:#9198a1}.f{fill:#1f6feb}.m{fill:#ffa657}.x{stroke:#ff7b72}}
 ";
+
+/// The shapes of those messages, around the origin: a disc, a ring and a cross.
+const SHAPES: [(&str, &str); 3] = [
+    ("m", "circle r=\"4.5\""),
+    ("u", "circle r=\"3.5\""),
+    ("x", "path d=\"M-5-5L5 5M-5 5L5-5\""),
+];
 
 /// Disables the animation for readers who prefer reduced motion.
 const REDUCED_MOTION: &str = "@media(prefers-reduced-motion:reduce){*{animation:none!important}}";
@@ -104,28 +116,55 @@ impl Clock {
 /// takes a few seconds.
 pub fn picture(scenes: &[Scene], slower: Option<f64>) -> String {
     let clock = Clock::new(scenes, slower);
+    let titles = Vec::from_iter(scenes.iter().map(|it| wrap(&it.title, TITLE_COLUMNS)));
+    let top = TOP + TITLE_HEIGHT * titles.iter().map(Vec::len).max().unwrap_or(0) as f64;
+
     let (mut body, mut frames, mut lengths) = (String::new(), BTreeSet::new(), BTreeSet::new());
-    for (index, scene) in scenes.iter().enumerate() {
+    for (index, (scene, title)) in scenes.iter().zip(titles).enumerate() {
         let left = index as f64 * (SIDE + 2.0 * MARGIN) + MARGIN;
-        let mut panel = Panel::new(scene, &clock, left);
-        panel.draw();
+        let mut panel = Panel::new(scene, &clock, (left, top));
+        panel.draw(&title);
         body += &panel.out;
         frames.extend(panel.frames);
         lengths.extend(panel.lengths);
     }
+
     let width = scenes.len() as f64 * (SIDE + 2.0 * MARGIN);
-    let height = TOP + SIDE + BOTTOM;
+    let height = top + SIDE + BOTTOM;
+    body += &draw_legend((width / 2.0, height - 21.0));
+
     let label = escape_html(&describe(scenes));
+    let shapes = SHAPES.map(|(id, shape)| format!("<{shape} id=\"{id}\" class=\"{id}\"/>"));
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
          width=\"{width}\" role=\"img\" aria-label=\"{label}\" \
          font-family=\"-apple-system,Segoe UI,Helvetica,Arial,sans-serif\">\n\
-         <style>{COLOURS}{}{REDUCED_MOTION}</style>\n\
-         <defs><circle id=\"m\" r=\"4\"/><circle id=\"u\" r=\"4\"/>\
-         <path id=\"x\" d=\"M-5-5L5 5M-5 5L5-5\"/></defs>\n\
+         <style>{COLOURS}{}{REDUCED_MOTION}</style>\n<defs>{}</defs>\n\
          <rect class=\"b\" width=\"{width}\" height=\"{height}\" rx=\"8\"/>\n{body}</svg>\n",
-        motion(&clock, &frames, &lengths)
+        motion(&clock, &frames, &lengths),
+        shapes.concat()
     )
+}
+
+/// Draws a line that explains the [`SHAPES`] and the nodes' fill, centred on this point. It fits
+/// under a single run.
+fn draw_legend((centre, y): Point) -> String {
+    let [new, redundant, dropped] = SHAPES;
+    let mut out = String::new();
+    for ((class, shape), offset, words) in [
+        (new, -183.0, "new value"),
+        (redundant, -89.0, "nothing new"),
+        (dropped, 20.0, "dropped"),
+        (("f", "circle r=\"7\""), 104.0, "values kept"),
+    ] {
+        let _ = writeln!(
+            out,
+            "<g transform=\"translate({} {y})\"><{shape} class=\"{class}\"/>\
+             <text class=\"l\" x=\"10\" y=\"5\">{words}</text></g>",
+            centre + offset
+        );
+    }
+    out
 }
 
 /// The CSS animations: one per frame in which something appears, and one per flight duration.
@@ -171,7 +210,7 @@ fn describe_scene(scene: &Scene) -> String {
     let mut text = format!("{full} of {nodes} get all of them, with {messages}");
     for (end, one, several) in [
         (End::Redundant, "brings nothing new", "bring nothing new"),
-        (End::Dropped, "is lost", "are lost"),
+        (End::Dropped, "is dropped", "are dropped"),
     ] {
         match flights.messages.iter().filter(|it| it.end == end).count() {
             0 => {}
@@ -196,8 +235,8 @@ struct Panel<'a> {
     edges: BTreeSet<(usize, usize)>,
     /// The radius of a node.
     radius: f64,
-    /// The panel's horizontal centre.
-    centre: f64,
+    /// The middle of the square's lower edge.
+    foot: Point,
     out: String,
     /// The frames in which something appears.
     frames: BTreeSet<usize>,
@@ -206,14 +245,14 @@ struct Panel<'a> {
 }
 
 impl<'a> Panel<'a> {
-    fn new(scene: &'a Scene, clock: &'a Clock, left: f64) -> Panel<'a> {
+    fn new(scene: &'a Scene, clock: &'a Clock, (left, top): Point) -> Panel<'a> {
         let flights = scene.flights.messages.iter();
         let messages: Vec<_> = flights.map(|flight| (flight.src, flight.dest)).collect();
         let layout = layout(scene.nodes.len(), &messages);
         let points: Vec<Point> = layout
             .points
             .iter()
-            .map(|(x, y)| (left + x * SIDE, TOP + y * SIDE))
+            .map(|(x, y)| (left + x * SIDE, top + y * SIDE))
             .collect();
         Panel {
             scene,
@@ -221,20 +260,23 @@ impl<'a> Panel<'a> {
             radius: (min_distance(&points) * 0.4).clamp(3.0, 18.0),
             points,
             edges: layout.edges,
-            centre: left + SIDE / 2.0,
+            foot: (left + SIDE / 2.0, top + SIDE),
             out: String::new(),
             frames: BTreeSet::new(),
             lengths: BTreeSet::new(),
         }
     }
 
-    fn draw(&mut self) {
-        let title = escape_html(&self.scene.title);
-        let centre = self.centre;
-        let _ = writeln!(
-            self.out,
-            "<text x=\"{centre}\" y=\"32\" font-weight=\"600\">{title}</text>"
-        );
+    fn draw(&mut self, title: &[String]) {
+        let (centre, _) = self.foot;
+        for (index, line) in title.iter().enumerate() {
+            let (y, line) = (32.0 + TITLE_HEIGHT * index as f64, escape_html(line));
+            let _ = writeln!(
+                self.out,
+                "<text x=\"{centre}\" y=\"{y}\" font-weight=\"600\">{line}</text>"
+            );
+        }
+
         self.draw_edges();
         // Messages are drawn first, so they pass under the nodes.
         for flight in &self.scene.flights.messages {
@@ -317,7 +359,7 @@ impl<'a> Panel<'a> {
 
     /// Draws the running message count. Each number covers the previous one.
     fn draw_count(&mut self) {
-        let (centre, y) = (self.centre, TOP + SIDE + 44.0);
+        let (centre, y) = (self.foot.0, self.foot.1 + 44.0);
         let flights = &self.scene.flights.messages;
         let sent: Vec<Instant> = flights.iter().map(|flight| flight.sent).collect();
         let _ = writeln!(self.out, "<text x=\"{centre}\" y=\"{y}\">0 messages</text>");
@@ -370,7 +412,18 @@ mod tests {
         assert_eq!(
             text,
             "How 2 values spread. mine: 1 of 2 nodes get all of them, with 3 messages, one of which \
-             brings nothing new, one of which is lost."
+             brings nothing new, one of which is dropped."
+        );
+    }
+
+    #[test]
+    fn a_long_title_wraps_and_pushes_the_nodes_down() {
+        let title = "Flooding on a grid, with 100 ms between the nodes";
+        let svg = picture(&[scene(title), scene("short")], None);
+        assert!(svg.contains(">Flooding on a grid, with 100 ms<"), "{svg}");
+        assert!(
+            svg.contains("cy=\"88\"") && !svg.contains("cy=\"66\""),
+            "{svg}"
         );
     }
 

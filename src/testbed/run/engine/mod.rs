@@ -136,7 +136,7 @@ impl<'a> Engine<'a> {
         options: &'a Options,
         mut load: Box<dyn Load>,
         host: &'a mut dyn Host,
-        recording: Recording,
+        mut recording: Recording,
         progress: ProgressLine,
     ) -> Engine<'a> {
         // Only a story's recording tracks the values that each node holds. In a story, each
@@ -145,6 +145,7 @@ impl<'a> Engine<'a> {
         if is_story {
             load.disable_follow_ups();
         }
+        recording.has_journals = options.has_journals();
 
         let now = host.now();
         Engine {

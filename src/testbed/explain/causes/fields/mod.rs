@@ -35,6 +35,7 @@ use super::item_index::ItemIndex;
 use crate::recording::reader::{Message, Party, Recorded};
 use crate::recording::shown::Shown;
 use crate::workloads::Mark;
+pub use scan::read_known_values;
 
 /// The fraction of items in final reads that may have arrived in another encoding. Above it, no
 /// field counts as carrying items.
@@ -123,6 +124,8 @@ struct Field {
     jumps: usize,
     /// Its first few distinct items.
     distinct: BTreeSet<usize>,
+    /// Whether it is the `values` of our own protocol, which need not pass rule 1.
+    is_known: bool,
     /// Whether it has passed the rules so far.
     is_candidate: bool,
     /// Whether it is included in [`Carriers::mentions`].

@@ -112,8 +112,8 @@ impl Search<'_> {
                 has_enough_items && (field.numbers >= MIN_NUMBERS_TO_VARY || has_varied_field);
             let is_constant = could_vary && field.distinct.len() <= MAX_CONSTANT_ITEMS;
             let allowed = field.numbers as f64 * MAX_CONTRADICTIONS;
-            let holds_items = field.numbers > 0 && field.unknown as f64 <= allowed;
-            field.is_candidate = holds_items && !is_constant;
+            let holds_items = field.unknown as f64 <= allowed && !is_constant;
+            field.is_candidate = field.numbers > 0 && (holds_items || field.is_known);
         }
     }
 

@@ -330,6 +330,21 @@ impl<'a> Spread<'a> {
             .filter(move |each| each.dest == Party::Node(node))
     }
 
+    /// The message types that are meant to deliver the value: those of its first carrier and its
+    /// first deliveries. An ack that names the value may pass for a carrier too.
+    fn delivering_kinds(&self) -> impl Iterator<Item = &'a str> {
+        let (run, first) = (self.run, self.carriers.first().copied());
+        let messages = self.first_deliveries().chain(first);
+        messages.map(|index| run.messages[index].kind())
+    }
+
+    /// The carriers of these types.
+    fn find_copies(&self, kinds: &BTreeSet<&str>) -> Vec<usize> {
+        let mut copies = self.carriers.clone();
+        copies.retain(|index| kinds.contains(self.run.messages[*index].kind()));
+        copies
+    }
+
     /// When the value first reached `node`, if it ever did.
     fn arrived_at(&self, node: usize) -> Option<Mark> {
         self.arrivals.get(&node).map(|arrival| arrival.at)

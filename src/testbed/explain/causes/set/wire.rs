@@ -126,7 +126,7 @@ impl Spread<'_> {
     /// Adds rows about these `messages` to the value's `trace`, as far as it lacks them.
     fn add_other_messages(&self, trace: &mut Explanation, messages: impl Iterator<Item = usize>) {
         let shown = BTreeSet::from_iter(self.described_passages());
-        let copies = self.find_copies();
+        let copies = self.find_copies(&self.delivering_kinds().collect());
         let mut rows = Vec::new();
         let mut omitted = Vec::new();
         let mut late_arrivals = BTreeSet::new();
@@ -176,18 +176,6 @@ impl Spread<'_> {
         trace.sentences.extend(summary);
         trace.add_outages(self.run);
         trace.sentences.sort_by_key(|row| row.at);
-    }
-
-    /// The carriers that are meant to deliver the value. An ack that names the value may pass for a
-    /// carrier too, so only the types of the first carrier and of the first deliveries count.
-    fn find_copies(&self) -> Vec<usize> {
-        let kind = |index: usize| self.run.messages[index].kind();
-        let first = self.carriers.first().copied();
-        let kinds: BTreeSet<&str> = self.first_deliveries().chain(first).map(kind).collect();
-
-        let mut copies = self.carriers.clone();
-        copies.retain(|index| kinds.contains(kind(*index)));
-        copies
     }
 
     /// Describes the sending of a message, if it is one of the `copies` and not its link's first.
