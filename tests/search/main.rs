@@ -1,8 +1,10 @@
 //! Searches for wrong verdicts: runs random stories and options through the real commands, in
-//! virtual time, and checks each result against the manual, and some traces against the recording.
+//! virtual time, and checks each result against the manual, and the traces and pictures against the
+//! recording.
 //!
 //! `SEEDS=1000-6000 ./run.sh test-long wrong_verdicts` tries other seeds.
 
+mod pictures;
 #[path = "../support/processes.rs"]
 mod processes;
 #[path = "../support/random.rs"]
@@ -58,6 +60,11 @@ fn correct_nodes_pass_a_few_random_runs() {
     search_runs("few-runs", 0..4);
 }
 
+#[test]
+fn a_few_random_pictures_are_true() {
+    pictures::search("few-pictures", 0..4);
+}
+
 mod cpu_bound {
     use crate::test_size::{full_or_reduced, seeds};
 
@@ -71,5 +78,14 @@ mod cpu_bound {
     #[ignore = "slow: ./run.sh test-long"]
     fn search_runs_for_wrong_verdicts() {
         crate::search_runs("runs", seeds(full_or_reduced("2000", "200")));
+    }
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn search_for_false_pictures() {
+        let reached = crate::pictures::search("pictures", seeds(full_or_reduced("1000", "160")));
+        let has_own_seeds = std::env::var_os("SEEDS").is_some();
+        let has_all = reached.len() == crate::pictures::CASES;
+        assert!(has_all || has_own_seeds, "reached only {reached:?}");
     }
 }
