@@ -22,16 +22,23 @@ const MIN_TIMES: usize = 3;
 /// How many cases the checks tell apart.
 pub const CASES: usize = 21;
 
+/// A scene that random stories rarely have.
+const CUT_DURING_BATCH: &str = "nodes 3\nwarm\n0 broadcast n0 11\n20 cut n0\n40 heal\n";
+
 /// Checks both pictures for these seeds, and returns the cases that came up often enough.
 pub fn search(name: &str, seeds: Range<u64>) -> Vec<&'static str> {
     let dir = empty_dir(name);
     let mut cases = Cases::default();
+    for node in [Node::Star, Node::Full] {
+        check_story(&dir, CUT_DURING_BATCH, node, 0, &mut cases);
+    }
     for seed in seeds {
         println!(
             "SEEDS={seed}-{} ./run.sh test-long false_pictures",
             seed + 1
         );
-        check_story(&dir, seed, &mut cases);
+        let (story, node) = draw_story(seed);
+        check_story(&dir, &story, node, seed, &mut cases);
         if seed % 8 == 0 {
             check_run(&dir, seed, &mut cases);
         }
@@ -41,20 +48,22 @@ pub fn search(name: &str, seeds: Range<u64>) -> Vec<&'static str> {
     cases.0.into_keys().collect()
 }
 
-fn check_story(dir: &Path, seed: u64, cases: &mut Cases) {
+fn draw_story(seed: u64) -> (String, Node) {
     let mut stories = (seed * 100..).map(Story::draw);
     let is_drawn = |it: &Story| it.write == "broadcast" && it.node != Node::DeafStar;
     let mut story = stories.find(|it| is_drawn(it) && it.nodes > 1).unwrap();
     story.has_journal &= seed.is_multiple_of(3);
     let warm = if seed.is_multiple_of(4) { "warm\n" } else { "" };
+    (format!("{warm}{story}"), story.node)
+}
 
-    let mut command = trace_story(dir, format!("{warm}{story}"), story.node.args());
-    let run = Recording::of(&mut command, "trace").unwrap();
-    let facts = Facts::read(&run, story.has_journal);
+fn check_story(dir: &Path, story: &str, node: Node, seed: u64, cases: &mut Cases) {
+    let run = Recording::of(&mut trace_story(dir, story, node.args()), "trace").unwrap();
+    let facts = Facts::read(&run, story.contains("journal"));
     draw_animation(dir, "trace", seed, &facts, cases);
 
     if let Ok(svg) = fs::read_to_string(dir.join("target/runs/trace/story.svg")) {
-        diagram::check(&Element::parse_all(&svg), &facts, story.node, cases);
+        diagram::check(&Element::parse_all(&svg), &facts, node, cases);
     }
 }
 
