@@ -103,7 +103,7 @@ pub fn open_example(page: &mut Page, title: &str, moment: &str) {
     ));
 }
 
-/// Checks that the playground shows each hubcast node's state at the selected time.
+/// Checks what the playground shows of hubcast's protocol at the selected time.
 fn check_protocol(page: &mut Page) {
     page.eval(
         "submit('nodes 5\\n0 cut n4\\n0 broadcast n1 11').then(() => goTo(1085)).then(drawn)",
@@ -119,9 +119,9 @@ fn check_protocol(page: &mut Page) {
 
     open_example(page, "A batch", "130");
     page.check(
-        "play: the hub is marked, and values wait for its batch and for an ack",
-        "const texts = ['node-0', 'status-0', 'status-1'].map(id => $(id).textContent);
-         /hub/.test(texts[0]) && texts[1] === 'next batch: 11 12' && /awaits ack: 11/.test(texts[2]) || texts",
+        "play: the hub is marked, and a step tells of its batch",
+        "const texts = ['node-0', 'log'].map(id => $(id).textContent);
+         /hub/.test(texts[0]) && /n0 .*batch/.test(texts[1]) || texts",
     );
     page.eval("showEvent(run.sentences.findIndex(each => each.message)); drawn()");
     page.click("inspect");
@@ -137,9 +137,9 @@ fn check_protocol(page: &mut Page) {
     );
     open_example(page, "The leader dies", "3000");
     page.check(
-        "play: the new leader is marked, with its term and commit point",
-        "const texts = ['node-1', 'status-1'].map(id => $(id).textContent);
-         /leader/.test(texts[0]) && texts[1] === 'term 1, commit 5' || texts",
+        "play: the steps show the election and the new leader's commit",
+        "const text = $('log').textContent;
+         /n2 sends a vote in term 1 to n1.*n1 sends .*commit point 5 to n2/.test(text) || text",
     );
     check_narrow(page, "play-log-narrow");
 }

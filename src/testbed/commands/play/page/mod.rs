@@ -25,7 +25,7 @@ const STYLE: &str = include_str!("page.css");
 
 /// The scripts share one scope. Each starts with a one-line description.
 const SCRIPT: &str = script!(
-    "basics" "cursor" "recording" "sentences" "wording" "clients" "streams" "deadlines" "protocol"
+    "basics" "cursor" "recording" "sentences" "wording" "clients" "streams" "deadlines" "roles"
     "undo" "actions" "layout" "graph" "pills" "stream_rows" "table" "bands" "timeline" "outcome"
     "events" "playback" "live" "why" "controls" "start"
 );
@@ -183,13 +183,14 @@ pub fn story_as_json(story: &Story) -> String {
     }
 
     format!(
-        r#"{{"text":{},"about":{},"nodes":{},"workload":"{}","latency":{},"isWarm":{},"nextValue":{},"steps":{},"captions":{}}}"#,
+        r#"{{"text":{},"about":{},"nodes":{},"workload":"{}","latency":{},"isWarm":{},"hasJournals":{},"nextValue":{},"steps":{},"captions":{}}}"#,
         string(&story.text),
         string(&opening_comment(&story.text)),
         story.nodes,
         story.workload.name(),
         story.latency.as_millis(),
         story.is_warm,
+        story.has_journals,
         next_value(story),
         list(steps),
         list(captions),

@@ -97,11 +97,8 @@ const addLink = (a, b) => {
 const TOOL_ROW = isSaved ? 0 : 32;
 /** A simulated star's status labels its ring, so it lies between the node and its buttons. */
 const [STATUS_OFFSET, TOOL_OFFSET] = DATA.program === 'star' ? [0, 27] : [TOOL_ROW, 0];
-/**
- * The room above and below the ring for buttons and status. Only hubcast and recordings have a
- * second line of it.
- */
-const ringMargin = () => ((isHubcast || isSaved ? 104 : 91) + TOOL_ROW) * nodeScale();
+/** The room above and below the ring for buttons and status, of which recordings have two lines. */
+const ringMargin = () => ((isSaved ? 104 : 91) + TOOL_ROW) * nodeScale();
 const ringTop = () => Math.min(...places.map(([, y]) => y)) - ringMargin();
 /**
  * The extra height for a central hub's buttons. In a small cluster, they fit between the leaves'

@@ -21,6 +21,9 @@ const describeReach = ifAllRun => {
   return running < run.nodes ? `${running} of ${run.nodes}` : ifAllRun;
 };
 
+/** @type {(node: number) => boolean} Whether no read has shown yet what its journal restored. */
+const isUnread = node => hasJournals() && !isDown(node) && Boolean(valuesOf(node).isKill);
+
 /** The sum of the increments that have been acknowledged so far. */
 const expectedSum = () =>
   run.requests
@@ -31,7 +34,9 @@ const expectedSum = () =>
 const sumRow = given => {
   const sum = expectedSum();
   const sums = allNodes().map(node =>
-    isDown(node) ? '\u2013' : (valuesOf(node).values[0] ?? (run.isInferred ? '?' : 0)),
+    isDown(node)
+      ? '\u2013'
+      : (valuesOf(node).values[0] ?? (run.isInferred || isUnread(node) ? '?' : 0)),
   );
   const wrong = sums.findIndex(each => typeof each === 'number' && each !== sum);
   const last = given.findLast(each => each.kind === 'add' && hasHappened(each.confirmed));
@@ -76,38 +81,41 @@ const firstHad = (node, value) =>
     each.values.includes(value),
   )?.t;
 
+/** @type {(node: number, value: number) => HTMLElement} */
+const valueCell = (node, value) => {
+  // A node that is down neither has a value nor is missing it.
+  if (isDown(node)) return cell('\u2013');
+  if (isUnread(node)) return cell('?');
+  return valuesOf(node).values.includes(value) ? cell('\u25cf', true) : cell('\u25cb');
+};
+
+/** @type {(request: ClientRequest) => Node | string} How far its value has spread since. */
+const valueResult = ({t: at, kind, value}) => {
+  const running = allNodes().filter(node => !isDown(node));
+  if (running.some(isUnread)) return '';
+
+  const item = kind === 'send' ? `0/${value}` : value;
+  if (!running.length || findMissing(value).length) return isOverdue(at) ? whyButton(item) : '';
+
+  const last = Math.max(...running.map(node => firstHad(node, value) ?? at));
+  return whyButton(item, describeReach(`all, ${Math.round(last - at)} ms`));
+};
+
 /** @type {(given: ClientRequest[]) => HTMLElement[]} */
 const valueRows = given =>
   given
     .filter(isValueRequest)
     .slice(-8)
-    .map(({value, kind, offset, confirmed}) => {
-      // A value that is sent twice spreads from its first request on.
-      const at = given.find(each => each.value === value)?.t ?? 0;
-      // A node that is down neither has a value nor is missing it.
-      const has = allNodes().map(node =>
-        isDown(node) ? null : valuesOf(node).values.includes(value),
-      );
-      const last = Math.max(
-        ...allNodes()
-          .filter(node => has[node])
-          .map(node => firstHad(node, value) ?? at),
-      );
-      const item = kind === 'send' ? `0/${value}` : value;
-      const result =
-        has.includes(true) && !has.includes(false)
-          ? whyButton(item, describeReach(`all, ${Math.round(last - at)} ms`))
-          : isOverdue(at)
-            ? whyButton(item)
-            : '';
-      const cells = has.map(each =>
-        each === null ? cell('\u2013') : cell(each ? '\u25cf' : '\u25cb', each),
-      );
+    .map(request => {
+      const {value, offset, confirmed} = request;
       const slot =
         offset !== undefined && hasHappened(confirmed)
           ? [' ', html('small', {}, `offset ${offset}`)]
           : [];
-      return tableRow([String(value), ...slot], cells, result);
+      const cells = allNodes().map(node => valueCell(node, value));
+      // A value that is sent twice spreads from its first request on.
+      const first = given.find(each => each.value === value) ?? request;
+      return tableRow([String(value), ...slot], cells, valueResult(first));
     });
 
 const drawTable = () => {

@@ -72,14 +72,14 @@ const explainValue = value => {
   }
   reasons.splice(4);
   if (unsent.length) reasons.push(`No message has carried it to ${listOf(unsent)} yet.`);
-  const holders = findNodeStates().flatMap(({batch}, node) =>
-    batch.includes(value) ? [`n${node} is holding it for its next batch.`] : [],
-  );
+  const holders = allNodes().filter(node => hasStreams() && findUnsent(node).includes(value));
+  const isLog = isHubcast && run.workload === 'kafka';
   return [
     `${value} is missing from ${listOf(missing.map(nameOf))}.`,
+    ...(isLog ? ['A node has a message only once it knows that it is committed.'] : []),
     ...describeFaults(),
     ...reasons,
-    ...holders,
+    ...holders.map(node => `n${node} is holding it for its next batch.`),
   ].join(' ');
 };
 

@@ -23,7 +23,7 @@ const abbreviate = items =>
   items.length > 4 ? `${items.slice(0, 3).join(' ')} +${items.length - 3}` : items.join(' ');
 
 /**
- * What a message of any protocol carries: values, counter totals, writes or log entries.
+ * What a message of any protocol carries: values, subtotals, writes or log entries.
  * @type {(body: any) => (string | number)[]}
  */
 const payloadOf = body => {
@@ -134,9 +134,7 @@ const describeBody = (body, payload) => {
       : body.probe
         ? ['probe', 'a probe']
         : ['ack', 'an ack'];
-  if (isCounter())
-    return [short, listOf(payload.map(each => String(each).replace(/=(.*)/, "'s total of $1")))];
-  return [short, describeItems(payload, isTxn() ? 'write' : 'value')];
+  return [short, describeItems(payload, isCounter() ? 'subtotal' : isTxn() ? 'write' : 'value')];
 };
 
 /**
@@ -220,6 +218,9 @@ const describeArrival = message => {
     message,
   );
 };
+/** @type {(node: number) => string} */
+const describeKill = node =>
+  `n${node} is killed and loses its memory${hasJournals() ? ', but not its journal' : ''}`;
 /** @type {(message: Message) => string} */
 const describeDropReason = ({to, fate}) =>
   fate === 'loss'
