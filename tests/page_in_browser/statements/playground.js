@@ -35,7 +35,7 @@ const expect = (kind, shown, recorded) => {
 
   for (const word of theirs.match(/[a-z]+|[\u2715\u21bb\u2026?]/g) ?? [])
     checkedKinds.add(`${kind} ${word}`);
-  if (/\w/.test(theirs)) checkedKinds.add(kind);
+  if (/[a-z1-9]/.test(theirs)) checkedKinds.add(kind);
 };
 
 /** Expects a text to have the same facts as a terse version of it. */
@@ -62,10 +62,11 @@ const checkStates = async (truth, instants) => {
   }
 };
 
-/** Visits a few moments halfway between two steps, and reads the whole page. */
+/** Visits a request and a few moments halfway between two steps, and reads the whole page. */
 const checkViews = async (truth, instants) => {
   const middles = instants.map((at, index) => (at + (instants[index + 1] ?? run.end)) / 2);
-  for (const at of sample(middles, isSaved ? 2 : 6)) {
+  const requests = instants.filter(at => truth.requests.some(each => each.at === at));
+  for (const at of [...sample(requests, 1), ...sample(middles, isSaved ? 1 : 6)]) {
     goTo(Math.floor(at) + 0.25);
     drawAll();
 

@@ -282,10 +282,7 @@ const waitFacts = (words, since) =>
   since === undefined ? '' : `${words} ${Math.round(t - since)}`;
 
 /** A row's cells cover its stream, and the mark follows those that the receiver has. */
-const checkCells = (truth, row, [from, to], sender, receiver) => {
-  const since = truth.lastKill(from);
-  const deltas = truth.deltas(from, to).filter(({at}) => since < at && at <= t);
-
+const checkCells = (row, to, sender, receiver) => {
   let offset = 0;
   for (const cell of row.querySelector('.cells').children) {
     if (cell.matches('.mark')) {
@@ -298,9 +295,7 @@ const checkCells = (truth, row, [from, to], sender, receiver) => {
     const stateAt = at => (at < sender.acked ? 'acked' : at < sender.sent ? 'sent' : 'batch');
     const states = [offset, last].map(at => (at < sender.length ? stateAt(at) : undefined));
     expect('cell', [first, state, cell.classList[1]], [offset, ...states]);
-
-    const {body} = deltas.find(each => endOf(each) > first) ?? {};
-    if (body && first === last) expect('cell', Number(value), body.values[first - body.offset]);
+    if (state) expect('cell', value, first < last ? '\u2026' : `${sender.values[first]}`);
     offset = last + 1;
   }
   expect('cell', offset, Math.max(sender.length, receiver.received));
@@ -310,7 +305,7 @@ const checkStreams = truth => {
   for (const row of nonEmpty(all('.stream'))) {
     const [from, to] = row.firstChild.textContent.match(/\d+/g).map(Number);
     const [sender, receiver] = [truth.linkEnd(from, to), truth.linkEnd(to, from)];
-    checkCells(truth, row, [from, to], sender, receiver);
+    checkCells(row, to, sender, receiver);
 
     const {acked, sent, length} = sender;
     const facts = [

@@ -237,6 +237,7 @@ class Truth {
     const last = sent.at(-1);
     const owed = received.find(each => each.body.values.length && !(each.endIndex < last?.index));
     return {
+      values: stream.map(each => each.value),
       length: stream.length,
       acked,
       sent: count,
