@@ -36,6 +36,7 @@ mod talk;
 #[path = "../support/size.rs"]
 mod test_size;
 mod tour;
+mod wrong_deltas;
 
 use contrast::check_contrast;
 use mechanisms::*;

@@ -92,7 +92,7 @@ pub fn open_story(page: &mut Page, name: &str, story: &str, program: &str) {
 }
 
 /// A story with every kind of fault. Its times are round, so that many events coincide.
-fn draw_story(seed: u64, nodes: usize) -> String {
+pub fn draw_story(seed: u64, nodes: usize) -> String {
     let mut random = Random::new(seed);
     let warm = if random.chance(25) { "warm" } else { "" };
     let mut story = format!("nodes {nodes}\n{warm}\n");

@@ -262,7 +262,9 @@ fn report_abort(
     let run = files.parse();
     let transcript = program.and_then(|program| star::narrate_aborted(story, program, &run));
     match &transcript {
-        Some(transcript) => print(&transcript.text),
+        Some(transcript) => {
+            print(&(transcript.text.clone() + &transcript.describe_wrong_delta(true)))
+        }
         None => print(&describe_captions(story)),
     }
 

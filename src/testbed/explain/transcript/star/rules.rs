@@ -1,0 +1,304 @@
+//! Finds the first delta that the star's rules do not give, which is where a port's bug shows.
+//!
+//! A node's inputs decide the offset, values and ack of its next delta, whatever its timers. So each
+//! of those must come from an input, and no input that the node has read may be left out.
+//!
+//! The simulated star reads an input as it arrives. A process may take any time, and only its deltas
+//! show how far it has read: it handles its clients' requests roughly in order, and likewise the
+//! deltas that it gets. So a correct port is never accused, however slow it is.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use hubcast::time::Instant;
+
+use super::events::Delta;
+use crate::support::words::{join, shorten_to};
+use crate::workloads::Mark;
+
+/// A process with threads may handle two inputs out of order, if they arrive within this time.
+const MAX_OVERTAKING: Duration = Duration::from_millis(250);
+
+/// The most characters of a list of values that are quoted.
+const MAX_QUOTE: usize = 200;
+
+/// What an input lets a node say in its deltas on one link.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Claim {
+    Offset(u64),
+    Ack(u64),
+    Value(i64),
+}
+
+impl Claim {
+    fn is_met_by(self, delta: &Delta) -> bool {
+        match self {
+            Claim::Offset(offset) => offset <= delta.offset,
+            Claim::Ack(ack) => ack <= delta.ack,
+            Claim::Value(value) => delta.values.contains(&value),
+        }
+    }
+}
+
+/// When an input arrived, and whether it came from a client or in a delta.
+#[derive(Clone, Copy)]
+struct Input {
+    at: Instant,
+    is_request: bool,
+}
+
+/// What the rules make of one node's inputs, since it last started.
+#[derive(Clone)]
+pub struct Node {
+    /// Its side of each link, by the neighbour's index.
+    links: Vec<Link>,
+    progress: Progress,
+}
+
+impl Node {
+    /// A node that has just started. `is_prompt` says that it reads each input as it arrives.
+    pub fn new(nodes: usize, is_prompt: bool) -> Node {
+        let link = Link {
+            is_prompt,
+            ..Link::default()
+        };
+        Node {
+            links: vec![link; nodes],
+            progress: Progress::default(),
+        }
+    }
+
+    /// Notes `values` for `peer`, which came from the neighbour `src` or else from a client.
+    pub fn queue(&mut self, peer: usize, values: &[i64], src: Option<usize>, at: Instant) {
+        let is_request = src.is_none();
+        for value in values {
+            self.links[peer].queue(*value, Input { at, is_request });
+        }
+    }
+
+    /// Notes a delta that arrives.
+    pub fn receive(&mut self, delta: &Delta, at: Instant) {
+        self.links[delta.src].receive(delta, at);
+    }
+
+    /// Notes a delta that the node sends.
+    ///
+    /// # Errors
+    ///
+    /// If the rules do not give that delta, whatever the node's lag. The error may be about an earlier
+    /// one, whose omission now looks like the same bug.
+    pub fn send(&mut self, delta: &Delta) -> Result<(), WrongDelta> {
+        let link = &mut self.links[delta.dest];
+        if let Some(progress) = link.explain(delta, self.progress) {
+            self.progress = progress;
+            link.send(delta, progress);
+            return Ok(());
+        }
+
+        let certain = link.compare(delta);
+        let due = self.links.iter().flat_map(|link| &link.due);
+        let doubtful = due.filter_map(|it| it.omission.clone());
+        Err(doubtful.min_by_key(|it| it.sent).unwrap_or(certain))
+    }
+
+    /// The first delta that skipped a value which the node has not sent since. If the run is over,
+    /// the node has forgotten that value.
+    pub fn find_skipped_value(&self) -> Option<WrongDelta> {
+        let skipped = self.links.iter().flat_map(|link| {
+            let values = link
+                .due
+                .iter()
+                .filter(|it| matches!(it.claim, Claim::Value(_)));
+            values.filter(|it| it.was_overtaken && !link.is_optional(it.claim, it.input))
+        });
+        skipped
+            .filter_map(|it| it.omission.clone())
+            .min_by_key(|it| it.sent)
+    }
+}
+
+/// A delta that differs from the one that the rules give.
+#[derive(Clone)]
+pub struct WrongDelta {
+    pub sent: Mark,
+    /// Both deltas, in the words of the story's report.
+    pub words: String,
+}
+
+/// A claim that the rules demand, once the node has read its input.
+#[derive(Clone)]
+struct Due {
+    claim: Claim,
+    input: Input,
+    /// The first delta that left it out, although only lag or threads can excuse that.
+    omission: Option<WrongDelta>,
+    /// Whether such a delta reflected a later input, which lag cannot excuse.
+    was_overtaken: bool,
+}
+
+/// One node's side of a link.
+#[derive(Clone, Default)]
+struct Link {
+    /// Whether the node reads each input as it arrives.
+    is_prompt: bool,
+    /// The first input behind each claim.
+    allowed: BTreeMap<Claim, Input>,
+    /// The claims that no delta has met yet.
+    due: Vec<Due>,
+    /// When the neighbour first brought each value.
+    from_neighbour: BTreeMap<i64, Instant>,
+    /// The values that the node has sent, by offset and as a set.
+    sent: Vec<i64>,
+    sent_set: BTreeSet<i64>,
+    /// The offset and the ack of its last delta.
+    acked: u64,
+    received: u64,
+}
+
+/// The arrival of the latest request, and of the latest delta, that a node's deltas reflect.
+#[derive(Clone, Copy, Default)]
+struct Progress {
+    requests: Instant,
+    deltas: Instant,
+}
+
+impl Progress {
+    fn of(&mut self, input: Input) -> &mut Instant {
+        if input.is_request {
+            &mut self.requests
+        } else {
+            &mut self.deltas
+        }
+    }
+}
+
+impl Link {
+    /// Notes a value from a client or another neighbour.
+    fn queue(&mut self, value: i64, input: Input) {
+        let is_old = self
+            .from_neighbour
+            .get(&value)
+            .is_some_and(|at| *at < input.at);
+        if !(is_old && self.is_prompt || self.allowed.contains_key(&Claim::Value(value))) {
+            self.add(Claim::Value(value), input, !is_old);
+        }
+    }
+
+    fn receive(&mut self, delta: &Delta, at: Instant) {
+        for value in &delta.values {
+            self.from_neighbour.entry(*value).or_insert(at);
+        }
+
+        let input = Input {
+            at,
+            is_request: false,
+        };
+        self.add(Claim::Ack(delta.end()), input, true);
+        // After a restart, an old ack may count or not, by what the node has sent when it reads it.
+        let is_valid = delta.ack <= self.sent.len() as u64;
+        self.add(Claim::Offset(delta.ack), input, is_valid);
+    }
+
+    fn add(&mut self, claim: Claim, input: Input, is_due: bool) {
+        self.allowed.entry(claim).or_insert(input);
+        self.due.extend(is_due.then_some(Due {
+            claim,
+            input,
+            omission: None,
+            was_overtaken: false,
+        }));
+    }
+
+    /// Notes a delta that the rules allow, and that shows the node's `progress`.
+    fn send(&mut self, delta: &Delta, mut progress: Progress) {
+        let mut omission = None;
+        for index in 0..self.due.len() {
+            let Due { claim, input, .. } = self.due[index];
+            let is_overtaken = input.at < *progress.of(input);
+            let is_overdue = is_overtaken || input.at + MAX_OVERTAKING < delta.sent.time;
+            if is_overdue && !claim.is_met_by(delta) {
+                let omission = omission.get_or_insert_with(|| self.compare(delta));
+                let due = &mut self.due[index];
+                due.omission.get_or_insert_with(|| omission.clone());
+                due.was_overtaken |= is_overtaken;
+            }
+        }
+
+        self.sent.truncate(delta.offset as usize);
+        self.sent.extend(&delta.values);
+        self.sent_set.extend(&delta.values);
+        (self.acked, self.received) = (delta.offset, delta.ack);
+        self.due.retain(|it| !it.claim.is_met_by(delta));
+    }
+
+    /// The node's `progress` once it has sent `delta`. `None` if the rules do not give it.
+    fn explain(&self, delta: &Delta, mut progress: Progress) -> Option<Progress> {
+        // It repeats all that is unacknowledged, and no count goes back.
+        let unacked = self.sent.get(delta.offset as usize..)?;
+        let new = delta.values.strip_prefix(unacked)?;
+        let distinct = BTreeSet::from_iter(new.iter().copied());
+        let has_duplicate = distinct.len() < new.len() || !distinct.is_disjoint(&self.sent_set);
+        if has_duplicate || delta.offset < self.acked || delta.ack < self.received {
+            return None;
+        }
+
+        // Whatever has changed comes from an input.
+        let offset = (delta.offset > self.acked).then_some(Claim::Offset(delta.offset));
+        let ack = (delta.ack > self.received).then_some(Claim::Ack(delta.ack));
+        for claim in distinct
+            .into_iter()
+            .map(Claim::Value)
+            .chain(offset)
+            .chain(ack)
+        {
+            let input = *self.allowed.get(&claim)?;
+            *progress.of(input) = input.at.max(*progress.of(input));
+        }
+
+        // And no input that it has certainly read is left out.
+        let mut unmet = self.due.iter().filter(|it| !it.claim.is_met_by(delta));
+        let has_omission = unmet.any(|&Due { claim, input, .. }| {
+            let has_read = if self.is_prompt {
+                input.at < delta.sent.time
+            } else {
+                input.at + MAX_OVERTAKING < *progress.of(input)
+            };
+            has_read && !self.is_optional(claim, input)
+        });
+        (!has_omission).then_some(progress)
+    }
+
+    /// Whether this is a value that the node may have read from the neighbour first.
+    fn is_optional(&self, claim: Claim, input: Input) -> bool {
+        let Claim::Value(value) = claim else {
+            return false;
+        };
+        let copy = self.from_neighbour.get(&value);
+        copy.is_some_and(|at| *at == input.at || !self.is_prompt)
+    }
+
+    /// Puts `delta` beside the one that the rules give once all input is read.
+    fn compare(&self, delta: &Delta) -> WrongDelta {
+        let (mut acked, mut received, mut values) = (self.acked, self.received, self.sent.clone());
+        for due in &self.due {
+            match due.claim {
+                Claim::Offset(offset) => acked = acked.max(offset),
+                Claim::Ack(ack) => received = received.max(ack),
+                Claim::Value(value) => values.push(value),
+            }
+        }
+
+        let Delta {
+            src, dest, sent, ..
+        } = *delta;
+        let wrong = quote(&delta.values, delta.offset, delta.ack);
+        let right = quote(&values[acked as usize..], acked, received);
+        let words = format!("n{src} sent n{dest} {wrong}, where the star would send {right}");
+        WrongDelta { sent, words }
+    }
+}
+
+fn quote(values: &[i64], offset: u64, ack: u64) -> String {
+    let values = shorten_to(&format!("[{}]", join(values, ",")), MAX_QUOTE);
+    format!("{values} at offset {offset}, ack {ack}")
+}
