@@ -26,6 +26,10 @@ pub(super) struct Handover {
     since: Mark,
     /// How long the sender [held](super::route) it.
     pub wait: Duration,
+    /// Who got it.
+    dest: usize,
+    /// Whether the sender had it from another node, rather than from a client.
+    is_relayed: bool,
 }
 
 /// Each node's handovers, in send order.
@@ -63,18 +67,31 @@ impl Values<'_> {
         (is_recent && last.since < arrival && last.wait >= MIN_BACKLOG).then_some(last)
     }
 
+    /// Whether `node` was ever the first to bring `dest` a value that it had from another node.
+    pub(super) fn has_relayed(&self, node: usize, dest: usize) -> bool {
+        let mut handovers = self.handovers().get(&node).into_iter().flatten();
+        handovers.any(|it| it.is_relayed && it.dest == dest)
+    }
+
     fn handovers(&self) -> &Handovers {
         self.handovers.get_or_init(|| {
             let mut by_node = Handovers::new();
             for spread in self.spreads() {
                 for message in spread.first_deliveries() {
                     let message = &self.run.messages[message];
-                    if let Some((src, _)) = message.link()
-                        && let Some(since) = spread.arrived_at(src)
+                    if let Some((src, dest)) = message.link()
+                        && let Some(arrival) = spread.arrivals.get(&src)
                     {
+                        let (since, is_relayed) = (arrival.at, arrival.message.is_some());
                         let (sent, wait) = (message.sent, self.run.time_held(since, message.sent));
                         let handovers = by_node.entry(src).or_default();
-                        handovers.push(Handover { sent, since, wait });
+                        handovers.push(Handover {
+                            sent,
+                            since,
+                            wait,
+                            dest,
+                            is_relayed,
+                        });
                     }
                 }
             }

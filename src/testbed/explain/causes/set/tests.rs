@@ -201,7 +201,27 @@ fn names_the_nodes_that_had_a_value_but_never_forwarded_it() {
     "#;
     check(
         text,
-        "it only reached n0 and n1, and had not been sent to n2 by the final read at 0.900 s.",
+        "n0 got it from a client and sent it to n1, but not to n2. No other node had passed it on \
+         by the final read at 0.900 s.",
+    );
+}
+
+#[test]
+fn a_node_that_never_relays_is_not_blamed_for_a_missing_link() {
+    let text = r#"
+        100 c1 n1 broadcast 5
+        100 n1 n0 {"type":"copy","value":5}
+        100 n1 n2 {"type":"copy","value":5}
+        300 c0 n0 broadcast 6
+        300 n0 n1 {"type":"copy","value":6}
+        900 c0 n0 read [[5,6]]
+        900 c1 n1 read [[5,6]]
+        900 c2 n2 read [[5,5]]
+    "#;
+    check(
+        text,
+        "n0 got it from a client and sent it to n1, but not to n2. No other node had passed it on \
+         by the final read at 0.900 s.",
     );
 }
 
