@@ -77,6 +77,8 @@ fn without_scheduler_statistics_a_late_event_loop_is_a_stall() {
 #[test]
 fn without_scheduler_statistics_waiting_for_a_node_is_no_stall() {
     with_nodes(&["cat"], |nodes| {
+        // The time before a watch starts is no stall either.
+        std::thread::sleep(std::time::Duration::from_secs(1));
         for _ in 0..5 {
             let start = nodes.now();
             nodes.watch = Watch::start(nodes.router.began, 0, false);
