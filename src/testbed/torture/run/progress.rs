@@ -129,9 +129,14 @@ impl Progress<'_> {
     }
 
     /// Checks that a healthy cluster keeps its leader, even on a network too slow for any client.
-    /// Leadership may still be handed back once.
+    /// Leadership may still be handed back once. Under jitter, a voter can mistake a slow leader
+    /// for a dead one, so the node makes no such promise.
     fn check_elections(&self) -> Result<(), Violation> {
         let plan = self.plan;
+        if plan.network.latency_dist != Distribution::Constant {
+            return Ok(());
+        }
+
         let healthy_from = plan
             .faults
             .first()
