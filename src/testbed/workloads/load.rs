@@ -158,6 +158,12 @@ pub trait Load: Debug {
         None
     }
 
+    /// Why no check is possible after this successful reply, if that is so, phrased to follow the
+    /// node's name. It ends the run.
+    fn find_fatal_error(&self, _body: &Json<'_>) -> Option<String> {
+        None
+    }
+
     /// Handles a successful reply, which has only the [allowed fields](Profile::reply_fields).
     ///
     /// # Errors

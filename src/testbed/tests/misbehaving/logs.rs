@@ -7,9 +7,10 @@ use super::{ALL, Case, Effect, Message, check, check_slow, maelstrom, strict};
 
 const KAFKA: &str = "workload kafka";
 
-/// An offset beyond 64 bits is quoted as the node wrote it, and no message is called lost for it.
+/// An offset beyond 64 bits is quoted as the node wrote it, and ends the run.
 const OVERSIZED: &[&str] = &[
-    "not decided: offset 18446744073709551615",
+    "offset 18446744073709551615",
+    "the logs were not checked",
     "!9223372036854775807",
     "!rejects",
     "!is lost",

@@ -6,7 +6,7 @@ use hubcast::json::Json;
 
 use super::{Items, Witness, outcome, successes, unquoted};
 use crate::explain::causes::timeline::Exchanges;
-use crate::recording::event::read_log_entry;
+use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Recorded};
 use crate::story::KEY;
 use crate::support::words::{duration, plural};
@@ -29,7 +29,7 @@ pub struct Logs<'a> {
 }
 
 /// The offsets and messages that a poll returned, by key.
-pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(Option<i64>, i64)>> {
+pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(i64, i64)>> {
     poll.answer
         .get("msgs")
         .and_then(Json::as_object)
@@ -37,7 +37,7 @@ pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(Optio
         .iter()
         .map(|(key, entries)| {
             let entries = entries.as_array().unwrap_or_default().iter();
-            (&**key, entries.filter_map(read_log_entry).collect())
+            (&**key, entries.filter_map(read_pair).collect())
         })
         .collect()
 }
@@ -103,9 +103,7 @@ fn has_missed(poll: &Operation<'_>, key: &str, send: &Operation<'_>) -> bool {
         return false;
     };
     let entries = read_entries(poll).remove(key).unwrap_or_default();
-    let stops_short = entries
-        .iter()
-        .all(|(returned, _)| returned.is_some_and(|it| it < offset));
+    let stops_short = entries.iter().all(|(returned, _)| *returned < offset);
     send.ended < Some(poll.begun) && from <= offset && stops_short
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::recording::event::{array_of, read_log_entry};
+use crate::recording::event::{array_of, read_pair};
 use crate::report::maelstrom::Edn;
 use crate::report::maelstrom::history::{Op, OpKind, Operation};
 use crate::workloads::kafka::checker::BEFORE_FIRST_OFFSET;
@@ -110,8 +110,8 @@ impl KafkaStats {
     fn handle_entries(&mut self, process: usize, time: i64, key: &str, entries: &[Json<'_>]) {
         let topic = self.topics.entry(key.to_owned()).or_default();
         let mut highest = BEFORE_FIRST_OFFSET;
-        for (offset, message) in entries.iter().filter_map(read_log_entry) {
-            highest = highest.max(offset.unwrap_or(highest));
+        for (offset, message) in entries.iter().filter_map(read_pair) {
+            highest = highest.max(offset);
             topic.polled.insert(message);
             topic.unseen.remove(&message);
         }
