@@ -17,6 +17,8 @@ type Exception = (&'static [&'static str], &'static str);
 const EXCEPTIONS: &[Exception] = &[
     // As in Maelstrom, an echo can reach a restarted node before `init`, and any error is wrong.
     (&["-w echo", "kill"], "error 11"),
+    // A rare type of request may only ever reach nodes that are down.
+    (&["--nemesis"], "timed out while the testbed had killed"),
 ];
 
 /// Exceptions for a run that proves too little. A longer run must not need them.

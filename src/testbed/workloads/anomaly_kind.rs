@@ -132,7 +132,7 @@ impl AnomalyKind {
             Self::IncompatibleOrder => ("two orders", Some("incompatible-order")),
             Self::DuplicateElements => ("element twice", Some("duplicate-elements")),
             Self::UnknownElement => ("unknown element", None),
-            Self::NotAList => ("not a list", None),
+            Self::NotAList => ("not a list of integers", None),
             Self::UnknownValue => ("unknown value", None),
             Self::UnpolledMessage => ("unpolled message", None),
             Self::ForgottenCommit => ("forgotten commit", None),

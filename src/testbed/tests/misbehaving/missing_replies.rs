@@ -46,6 +46,12 @@ const CASES: &[Case] = &[
         ],
     },
     Case {
+        behaviour: "never answers a read, and is often paused",
+        bug: Sends(&["read_ok"], |_| Effect::Drop),
+        runs: &[maelstrom(ALL, "workload g-set --nemesis pause --nemesis-interval 0.3 --rate 50")
+            .fails_with(&["no read succeeded, of * of them while the testbed had killed or paused"])],
+    },
+    Case {
         behaviour: "answers topology after 5.3 s",
         bug: Sends(&["topology_ok"], |reply| reply.delay(LATE)),
         runs: &[maelstrom("n1", "efficient").fails_with(&["did not reply to topology within 5 s"])],

@@ -49,6 +49,20 @@ const CASES: &[Case] = &[
         ])],
     },
     Case {
+        behaviour: "sends an error's code as a string",
+        bug: Receives(&["echo"], |request| {
+            let Effect::Write(line) = request.reject(1234) else {
+                unreachable!("a rejection is a line");
+            };
+            Effect::Write(
+                String::from_utf8_lossy(&line)
+                    .replace("1234", r#""11""#)
+                    .into(),
+            )
+        }),
+        runs: &[strict("n1", "workload echo").fails_with(&[r#"no integer code: *"code":"11""#])],
+    },
+    Case {
         behaviour: "refuses its final read",
         bug: Receives(&["read"], |request| {
             request.deliver_unless(request.age > LATER * 2, request.reject(11))

@@ -1,7 +1,7 @@
 //! The consistency models that transactions can be checked against, and what each one forbids.
 //!
 //! The names and rules follow Elle 0.2.2, which Maelstrom uses. Elle also accepts models that it
-//! has no rules for, such as `linearizable`. We reject those, because every run would pass.
+//! has no rules for, such as `linearizable`. We reject those, because they would forbid nothing.
 
 use hubcast::config::UsageError;
 

@@ -87,7 +87,7 @@ fn null_is_an_empty_list_and_values_must_be_integers() {
     }
     let (result, problems) = reply(r#"[["r",1,["x"]]]"#);
     assert_eq!(result, Ok(()));
-    let expected = "not a list: T0 at n0 has a value for key 1 that is not a list of \
+    let expected = "not a list of integers: T0 at n0 has a value for key 1 that is not a list of \
                  64-bit integers";
     assert_eq!(problems, [expected]);
     let (_, problems) = reply(r#"[["r","1",[]]]"#);
