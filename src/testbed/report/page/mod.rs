@@ -136,6 +136,7 @@ fn write_early_end(
     let verdict = format!("{label}: {summary}");
     members.extend([
         ("results", result.to_json_after_abort(label).to_string()),
+        ("messages_per_op", "null".into()),
         ("outcome", string(label)),
         ("verdict", string(&verdict)),
     ]);

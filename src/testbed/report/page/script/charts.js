@@ -173,14 +173,20 @@ const addChart = ({title, about, legend, draw, describe, open, columns, rows, po
   });
 };
 
+// Counts the run's periods of this length. A truncated report omits the one that it has only part of.
+const countPeriods = length => (data.has_all_lines ? Math.ceil : Math.floor)(END / length);
+
 // The charts of rates have a bar for each bin of time: at most 80 bins.
 const BIN_TIME = [1e5, 2e5, 5e5, 1e6, 2e6, 5e6, 1e7, 1e8].find(time => END / time <= 80) ?? 1e9;
-const binCount = Math.ceil(END / BIN_TIME);
+const binCount = countPeriods(BIN_TIME);
+// Returns the bin of a time, which is `binCount` if it is omitted.
+const binOf = t => Math.min(Math.ceil(END / BIN_TIME) - 1, Math.floor(t / BIN_TIME));
 const binPoints = ({left, right}) =>
   Array.from({length: binCount}, (_, bin) => {
     const t = Math.min(END, (bin + 0.5) * BIN_TIME);
     return [t, left + (t / END) * (right - left)];
   });
 
-// The whole seconds of the run, for the tables.
-const seconds = Array.from({length: Math.ceil(END / 1e6)}, (_, second) => second);
+// The whole seconds that the bins cover, for the tables.
+const secondCount = Math.min(countPeriods(1e6), Math.ceil((binCount * BIN_TIME) / 1e6));
+const seconds = Array.from({length: secondCount}, (_, second) => second);

@@ -31,7 +31,10 @@ const changeLink = (link, t, change) => {
 const findDepartures = (direction, end) => {
   const {queue, links, batches, node, isForLeaves, head} = direction;
   const isWaiting = ([item]) => links.some(link => link.waiting.has(item));
-  while (direction.head < queue.length && !isWaiting(queue[direction.head])) direction.head++;
+  // An item may leave before an older one.
+  const rest = queue.splice(head);
+  for (const entry of rest) if (!isWaiting(entry)) direction.head = queue.push(entry);
+  for (const entry of rest) if (isWaiting(entry)) queue.push(entry);
   const count = direction.head - head;
   if (!count) return;
 
@@ -41,6 +44,7 @@ const findDepartures = (direction, end) => {
   // values, so some values depart with a later message of the same batch.
   if (isStar) addStarBatch(direction, {start, end, count});
   else if (last && start <= last.end && end - last.end < 1000) {
+    last.start = Math.min(last.start, start);
     last.end = end;
     last.count += count;
   } else batches.push({start, end, count, node, isForLeaves});
@@ -73,8 +77,9 @@ const dropBatch = (direction, t) => {
 };
 
 const addWaitingItem = (link, item, t) => {
-  const {queue} = directionTo(link.from, link.to);
-  if (queue.at(-1)?.[0] !== item) queue.push([item, t]);
+  const {queue, head} = directionTo(link.from, link.to);
+  const isQueued = queue.length > head && queue.at(-1)[0] === item;
+  if (!isQueued) queue.push([item, t]);
   changeLink(link, t, link => link.waiting.add(item));
 };
 
@@ -165,8 +170,7 @@ const handleKill = (node, t) => {
 // If a request has to wait, only what the node sends shows that its value has arrived.
 const handleRequest = (i, t) => {
   const node = requests.node[i];
-  const isRejected = requests.reply[i] && !isAcknowledged(i);
-  if (absenceAt(node, t) || requests.isDelayed[i] || isRejected) return;
+  if (absenceAt(node, t) || requests.isDelayed[i] || isRejected(i)) return;
   if (requests.type[i] === ADD_REQUEST) storeItem(node, requests.value[i], t);
 };
 
@@ -257,7 +261,8 @@ const eventTimes = Float64Array.from(events.t);
 }
 
 // The last moment of the page.
-const END = Math.max(eventTimes.at(-1) ?? 0, 1e6);
+const END = Math.max(eventTimes.at(-1) ?? 0, data.has_all_lines ? 1e6 : 1);
+const isLeftOut = t => !data.has_all_lines && t > END;
 const firstItemTime = startOf(arrivals.keys().next().value);
 
 // A message may be dropped as it is sent. The page shows it for at least this time.
@@ -267,10 +272,10 @@ const CLIENT_SHOWN = 70000;
 
 const flightStarts = Float64Array.from(flights, ([i]) => sendTimes[i]);
 const flightEnd = ([i, end, fate]) => (fate === RECEIVED ? end : Math.max(end, sendTimes[i] + LOST_SHOWN));
-const longestFlight = flights.reduce((longest, flight) => {
-  const time = flightEnd(flight) - sendTimes[flight[0]];
-  return time < Infinity ? Math.max(longest, time) : longest;
-}, LOST_SHOWN);
+const longestFlight = flights.reduce(
+  (longest, flight) => Math.max(longest, Math.min(flightEnd(flight), END) - sendTimes[flight[0]]),
+  LOST_SHOWN,
+);
 
 // Whether the message of this event was due while its destination was down or paused, and waited.
 const hasWaited = event => {

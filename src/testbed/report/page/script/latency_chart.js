@@ -47,6 +47,7 @@ const addLatencyChart = () => {
   const quantileText = quantiles
     ? `${half} have a stable latency of at most ${formatNumber(quantiles.p50)} ms; the maximum is ${formatNumber(quantiles.p100)} ms.`
     : `No ${data.item} became stable.`;
+  const scope = data.has_all_lines ? '' : 'The chart has only the start of the run, but these figures cover all of it. ';
   const readsEnd = findEndOfLoad();
   const definition = `Stable latency lasts until the last read that misses ${withArticle(data.item)}. Regular reads end at ${formatSeconds(readsEnd, 1)}, so a wait beyond that is cut short here.`;
   const otherNetwork =
@@ -59,7 +60,7 @@ const addLatencyChart = () => {
 
   addChart({
     title: `Stable latency of each ${data.item}, ms`,
-    about: [quantileText, definition, ...otherNetwork, ...higherLimits].join(' '),
+    about: [scope + quantileText, definition, ...otherNetwork, ...higherLimits].join(' '),
     legend: [
       ['delta', `${withArticle(data.item)}, at the time when a node accepted it`],
       ['line', 'median'],

@@ -85,7 +85,7 @@ const itemDetails = item => {
   const nodes = (count === nodeCount ? 'all ' : `${count} of `) + plural(nodeCount, 'node');
   const time = count > 1 ? ` in ${formatMillis(own.findLast(([node]) => !isService(node))[1] - start)}` : '';
   const spread = lacksArrivals
-    ? 'The testbed can read only some of the messages, so the table may lack arrivals.'
+    ? `The report cannot tell which ${ITEMS} some messages carry, so the table may lack arrivals.`
     : `It reached ${nodes}${time}${data.has_all_lines ? '' : ', as far as this report goes'}.`;
   const lacking = finalReads.flatMap((read, node) => (read.has(item) ? [] : [node]));
   const final = lacking.length ? ` It is not in the final read of ${listNodes(lacking)}.` : '';

@@ -9,7 +9,7 @@ const updateTexts = () => {
   listNotes();
   const category = pickedCategory();
   if (category === 'node' || (category === 'item' && !state.isPlaying)) showPicked();
-  $('tree').setAttribute('aria-label', describeTree(flights.length));
+  $('tree').setAttribute('aria-label', describeTree(flights));
   diagram.setAttribute(
     'aria-label',
     `Space-time diagram of ${hasColumns ? plural(plot.count, 'event') : formatSeconds(shownTime, 1)} around ${formatSeconds(state.t)}. The list "In flight" has its messages.`,
@@ -81,9 +81,14 @@ const listEntry = (sign, colour, button, time) => {
   );
 };
 
+const countFlights = indices => {
+  const count = plural(indices.length, 'message');
+  if (state.item === null) return count;
+  return `${lacksArrivals ? 'at least ' : ''}${count} with ${itemName(state.item)}`;
+};
+
 const listFlights = indices => {
-  const item = state.item === null ? '' : ` with ${itemName(state.item)}`;
-  $('underwayhead').textContent = `In flight: ${plural(indices.length, 'message')}${item}`;
+  $('underwayhead').textContent = `In flight: ${countFlights(indices)}`;
   const entries = indices.map(k => () => {
     const [i] = flights[k];
     const rest = flightEnd(flights[k]) - state.t;
@@ -132,10 +137,10 @@ const listNotes = () => {
   });
 };
 
-const describeTree = flightCount => {
+const describeTree = indices => {
   const {t, suspectLinks, backupHubs, hub} = state;
   const cut = cutAt(t);
-  const parts = [`${plural(flightCount, 'message')} in flight`];
+  const parts = [`${countFlights(indices)} in flight`];
   if (ADD_REQUEST) parts.unshift(`${plural(upperBound(addTimes, t), ITEM)} so far`);
   if (cut) {
     const directions = plural(cut.pairs.size, 'direction') + (isForeign ? '' : ' of the tree');

@@ -502,7 +502,9 @@ const describeHub = () => {
   const absence = absenceAt(root, state.t);
   if (absence) return `${name} is ${absence.isDown ? 'down' : 'paused'}`;
   const batch = batchAt(directionsToLeaves[root].batches, state.t);
-  if (!batch) return `${name} has no batch`;
+  // The report may end before the flush.
+  const states = neighbours[root].map(leaf => linkAt(linkBetween(root, leaf), state.t));
+  if (!batch) return `${name} has ${states.some(({end, sent}) => end > sent) ? 'a' : 'no'} batch`;
   const rest = formatMillis(Math.round((batch.end - state.t) / 1000) * 1000);
   return `${name}\u2019s ${isStar ? 'next ' : ''}batch ${batch.isLost ? 'will be lost' : 'is flushed'} in ${rest}`;
 };
