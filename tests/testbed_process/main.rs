@@ -1,5 +1,7 @@
 //! Tests the `testbed` binary as a user runs it.
 
+#[path = "../support/terminal.rs"]
+mod terminal;
 #[path = "../support/size.rs"]
 mod test_size;
 #[path = "../support/text.rs"]
