@@ -26,8 +26,6 @@ pub(super) struct Handover {
     since: Mark,
     /// How long the sender [held](super::route) it.
     pub wait: Duration,
-    /// Who got it.
-    dest: usize,
     /// Whether the sender had it from another node, rather than from a client.
     is_relayed: bool,
 }
@@ -67,10 +65,9 @@ impl Values<'_> {
         (is_recent && last.since < arrival && last.wait >= MIN_BACKLOG).then_some(last)
     }
 
-    /// Whether `node` was ever the first to bring `dest` a value that it had from another node.
-    pub(super) fn has_relayed(&self, node: usize, dest: usize) -> bool {
-        let mut handovers = self.handovers().get(&node).into_iter().flatten();
-        handovers.any(|it| it.is_relayed && it.dest == dest)
+    /// Whether any node has passed on a value that it had from another node.
+    pub(super) fn has_relays(&self) -> bool {
+        self.handovers().values().flatten().any(|it| it.is_relayed)
     }
 
     fn handovers(&self) -> &Handovers {
@@ -79,7 +76,7 @@ impl Values<'_> {
             for spread in self.spreads() {
                 for message in spread.first_deliveries() {
                     let message = &self.run.messages[message];
-                    if let Some((src, dest)) = message.link()
+                    if let Some((src, _)) = message.link()
                         && let Some(arrival) = spread.arrivals.get(&src)
                     {
                         let (since, is_relayed) = (arrival.at, arrival.message.is_some());
@@ -89,7 +86,6 @@ impl Values<'_> {
                             sent,
                             since,
                             wait,
-                            dest,
                             is_relayed,
                         });
                     }

@@ -207,6 +207,25 @@ fn names_the_nodes_that_had_a_value_but_never_forwarded_it() {
 }
 
 #[test]
+fn a_node_that_does_not_relay_is_blamed_if_others_do() {
+    let text = r#"
+        100 c1 n1 broadcast 5
+        100 n1 n2 {"type":"copy","value":5}
+        120 n2 n0 {"type":"copy","value":5}
+        300 c0 n0 broadcast 6
+        300 n0 n1 {"type":"copy","value":6}
+        900 c0 n0 read [[5,6]]
+        900 c1 n1 read [[5,6]]
+        900 c2 n2 read [[5,5]]
+    "#;
+    check(
+        text,
+        "n1 received it at 0.320 s in {\"value\":6}, but had not sent it to any node by the final \
+         read at 0.900 s. n1's last message to any node was `copy` {\"value\":5} to n2 at 0.100 s.",
+    );
+}
+
+#[test]
 fn a_node_that_never_relays_is_not_blamed_for_a_missing_link() {
     let text = r#"
         100 c1 n1 broadcast 5
