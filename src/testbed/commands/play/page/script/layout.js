@@ -85,9 +85,7 @@ const addLink = (a, b) => {
   const link = draw('g', {class: 'link', id: linkId(a, b)}, draw('path', {class: 'line', d}));
   if (b !== SERVICE && !isSaved) {
     link.append(draw('path', {class: 'hit', d}));
-    makeButton(link, `the link between n${a} and n${b}`, event =>
-      pressLink(...(findNearestLink(event) ?? [a, b])),
-    );
+    makeButton(link, describeLink(a, b), event => pressLink(...(findNearestLink(event) ?? [a, b])));
   }
   // The hub's links come last, so they are on top.
   $('links').prepend(link);

@@ -51,6 +51,7 @@ const drawPill = ({key, kind, text, note, heading, x, y, opacity, message}) => {
   let pill = pills.get(key);
   if (!pill || pill.dataset.look !== look) {
     const width = pillWidth(text, heading);
+    const hasFocus = pill === document.activeElement;
     pill?.remove();
     pill = draw(
       'g',
@@ -71,6 +72,7 @@ const drawPill = ({key, kind, text, note, heading, x, y, opacity, message}) => {
     if (message) makeButton(pill, describeSending(message) + describeMishap(message), null);
     pills.set(key, pill);
     $('messages').append(pill);
+    if (hasFocus) pill.focus({preventScroll: true});
   }
   pill.setAttribute(
     'transform',

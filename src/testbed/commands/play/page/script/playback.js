@@ -138,6 +138,7 @@ const animate = now => {
   else if (!story.steps.length) t = 0;
   else if (stepEnd !== null || isPlaying) advance(elapsed);
   drawAll();
+  speakHeadline(now);
   requestAnimationFrame(animate);
 };
 

@@ -118,6 +118,14 @@ const valueRows = given =>
       return tableRow([String(value), ...slot], cells, valueResult(first));
     });
 
+/** @type {(table: HTMLElement) => void} An item's button keeps the focus. */
+const replaceTable = table => {
+  const item = document.activeElement?.getAttribute('data-why');
+  $('values').replaceChildren(table);
+  const buttons = [...table.querySelectorAll('button')];
+  buttons.find(button => button.dataset.why === item)?.focus({preventScroll: true});
+};
+
 const drawTable = () => {
   const given = pastRequests();
   const rows = isTxn() ? txnRows(given).slice(-8) : isCounter() ? sumRow(given) : valueRows(given);
@@ -127,7 +135,7 @@ const drawTable = () => {
     ? html('table', {}, ...head, ...rows)
     : html('span', {class: 'soft small'}, 'Nothing yet.');
   // A button that is replaced between press and release gets no click.
-  if (!table.isEqualNode($('values').firstChild)) $('values').replaceChildren(table);
+  if (!table.isEqualNode($('values').firstChild)) replaceTable(table);
   $('polled').hidden = run.isInferred || isTxn();
   $('inferred').hidden = !run.isInferred || isTxn();
 };
