@@ -33,7 +33,7 @@ const drawEndOfReads = ({c}, x, top, bottom) => {
   drawLine(c, x, top, x, bottom);
   c.setLineDash([]);
   alignText(c, 'right', 'top');
-  drawOutlinedText(c, 'reads end', x - 4, top, 3);
+  drawOutlinedText(c, 'reads end', x - 4, top + 4, 3);
 };
 
 const addLatencyChart = () => {

@@ -80,7 +80,7 @@ const setPlaying = isPlaying => {
   lastFrame = 0;
   lastTextUpdate = 0;
   $('play').textContent = isPlaying ? 'Pause' : 'Play';
-  $('event').setAttribute('aria-live', isPlaying ? 'off' : 'polite');
+  for (const id of ['event', 'caption']) $(id).setAttribute('aria-live', isPlaying ? 'off' : 'polite');
   update();
 };
 const pause = () => setPlaying(false);

@@ -2,7 +2,8 @@
 // descriptions of the pictures for screen readers.
 
 const updateTexts = () => {
-  $('scrub').setAttribute('aria-valuetext', formatSeconds(state.t));
+  // A screen reader would read out each change of a slider with the focus.
+  if (!state.isPlaying) $('scrub').setAttribute('aria-valuetext', formatSeconds(state.t));
   writePresentEvent();
   const flights = flightsUnderWay();
   listFlights(flights);
