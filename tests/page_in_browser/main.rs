@@ -5,6 +5,7 @@
 //! mode, and in wide and narrow windows. They need a browser, so `cargo test` ignores them by
 //! default.
 
+mod access;
 mod contrast;
 mod cursor;
 mod faults;
