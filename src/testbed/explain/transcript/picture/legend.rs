@@ -88,6 +88,9 @@ impl Picture {
             Symbol::Ring => self.ring(middle, y, delta.colour),
             Symbol::Stub => self.line((x, y - 4), (end, y + 4), &delta.stroke()),
             Symbol::Bar(bar) => {
+                if bar == Bar::Partition {
+                    self.edge(x - 1, SAMPLE_WIDTH + 2, y - 9..y + 9);
+                }
                 let style = format!("stroke=\"{}\" stroke-width=\"16\"", bar.colour());
                 self.line((x, y), (end, y), &style);
             }

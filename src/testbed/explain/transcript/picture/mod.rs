@@ -362,6 +362,13 @@ impl Picture {
         self.out += &format!("<rect x=\"{x}\" y=\"{y}\" {size} fill=\"{colour}\"/>\n");
     }
 
+    /// Outlines a partition's band, whose pale shade a projector would lose.
+    fn edge(&mut self, x: usize, width: usize, rows: Range<u64>) {
+        let Range { start, end } = rows;
+        let style = format!("fill=\"none\" stroke=\"{FAULT_COLOUR}\"");
+        self.out += &format!("<path d=\"M{x} {start}h{width}V{end}H{x}z\" {style}/>\n");
+    }
+
     fn dot(&mut self, x: usize, y: u64, radius: u64, colour: &str) {
         self.out += &format!("<circle cx=\"{x}\" cy=\"{y}\" r=\"{radius}\" fill=\"{colour}\"/>\n");
     }
@@ -393,6 +400,8 @@ impl Picture {
                 for node in 0..story.nodes {
                     self.bar(node, start..end, Bar::Partition);
                 }
+                let left = self.lane(0) - self.pitch / 2;
+                self.edge(left, self.pitch * story.nodes, start..end);
             } else if let Action::Kill(node) = *action {
                 let is_restart = |action: &Action| *action == Action::Start(node);
                 let end = self.find_row(later_steps, is_restart).unwrap_or(bottom);
