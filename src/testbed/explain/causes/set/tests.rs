@@ -207,6 +207,20 @@ fn names_the_nodes_that_had_a_value_but_never_forwarded_it() {
 }
 
 #[test]
+fn a_node_that_never_got_a_value_is_not_expected_to_pass_it_on() {
+    let text = r#"
+        100 c1 n1 broadcast 6
+        100 n1 n0 loss {"type":"gossip","value":6}
+        900 c1 n1 read [[6,6]]
+        900 c2 n2 read []
+    "#;
+    check(
+        text,
+        "it only reached n1, and had not been sent to n2 by the final read at 0.900 s.",
+    );
+}
+
+#[test]
 fn a_node_that_does_not_relay_is_blamed_if_others_do() {
     let text = r#"
         100 c1 n1 broadcast 5
