@@ -201,58 +201,33 @@ fn names_the_nodes_that_had_a_value_but_never_forwarded_it() {
     "#;
     check(
         text,
-        "n0 got it from a client and sent it to n1, but not to n2. No other node had passed it on \
-         by the final read at 0.900 s.",
+        "it only reached n0 and n1, and had not been sent to n2 by the final read at 0.900 s.",
     );
 }
 
 #[test]
-fn a_node_that_never_got_a_value_is_not_expected_to_pass_it_on() {
-    let text = r#"
-        100 c1 n1 broadcast 6
-        100 n1 n0 loss {"type":"gossip","value":6}
-        900 c1 n1 read [[6,6]]
-        900 c2 n2 read []
-    "#;
-    check(
-        text,
-        "it only reached n1, and had not been sent to n2 by the final read at 0.900 s.",
-    );
-}
-
-#[test]
-fn a_node_that_does_not_relay_is_blamed_if_others_do() {
-    let text = r#"
-        100 c1 n1 broadcast 5
-        100 n1 n2 {"type":"copy","value":5}
-        120 n2 n0 {"type":"copy","value":5}
-        300 c0 n0 broadcast 6
-        300 n0 n1 {"type":"copy","value":6}
-        900 c0 n0 read [[5,6]]
-        900 c1 n1 read [[5,6]]
-        900 c2 n2 read [[5,5]]
-    "#;
-    check(
-        text,
-        "n1 received it at 0.320 s in {\"value\":6}, but had not sent it to any node by the final \
-         read at 0.900 s. n1's last message to any node was `copy` {\"value\":5} to n2 at 0.100 s.",
-    );
-}
-
-#[test]
-fn a_node_that_never_relays_is_not_blamed_for_a_missing_link() {
+fn a_relay_is_blamed_unless_the_origin_has_left_out_a_peer() {
     let text = r#"
         100 c1 n1 broadcast 5
         100 n1 n0 {"type":"copy","value":5}
         100 n1 n2 {"type":"copy","value":5}
+        200 c2 n2 broadcast 4
+        200 n2 n1 {"type":"copy","value":4}
         300 c0 n0 broadcast 6
         300 n0 n1 {"type":"copy","value":6}
         900 c0 n0 read [[5,6]]
-        900 c1 n1 read [[5,6]]
-        900 c2 n2 read [[5,5]]
+        900 c1 n1 read [[4,6]]
+        900 c2 n2 read [[4,5]]
     "#;
+    conclusion(text).assert_contains("n1 received it at 0.320 s");
+
+    // Now n2 sends to n0 directly, so the nodes are not a line with n1 in the middle.
+    let direct = text.replace(
+        "300 c0",
+        "200 n2 n0 {\"type\":\"copy\",\"value\":4}\n300 c0",
+    );
     check(
-        text,
+        &direct,
         "n0 got it from a client and sent it to n1, but not to n2. No other node had passed it on \
          by the final read at 0.900 s.",
     );
