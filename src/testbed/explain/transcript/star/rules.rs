@@ -13,11 +13,16 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use super::events::Delta;
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::support::words::{join, shorten_to};
 use crate::workloads::Mark;
 
-/// A process with threads may handle two inputs out of order, if they arrive within this time.
-const MAX_OVERTAKING: Duration = Duration::from_millis(250);
+/// How long a process usually takes at most to read an input.
+const READ_TIME: Duration = Duration::from_millis(250);
+
+/// A process with threads may handle two inputs out of order, if they arrive within this time. One
+/// that is slow to reply gets more.
+const MIN_OVERTAKING: Duration = Duration::from_secs(1);
 
 /// The most characters of a list of values that are quoted.
 const MAX_QUOTE: usize = 200;
@@ -57,13 +62,20 @@ pub struct Node {
 
 impl Node {
     /// A node that has just started. `is_prompt` says that it reads each input as it arrives.
-    pub fn new(nodes: usize, is_prompt: bool) -> Node {
+    pub fn new(run: &Recorded<'_>, is_prompt: bool) -> Node {
+        let is_served = |it: &&Operation<'_>| {
+            it.outcome == Completion::Ok
+                && it.node.is_some_and(|node| !run.is_down_at(node, it.begun))
+        };
+        let replies = run.operations.iter().filter(is_served);
+        let slowest = replies.filter_map(Operation::duration).max();
         let link = Link {
             is_prompt,
+            max_overtaking: MIN_OVERTAKING + 2 * slowest.unwrap_or_default(),
             ..Link::default()
         };
         Node {
-            links: vec![link; nodes],
+            links: vec![link; run.nodes.len()],
             progress: Progress::default(),
         }
     }
@@ -141,6 +153,8 @@ struct Due {
 struct Link {
     /// Whether the node reads each input as it arrives.
     is_prompt: bool,
+    /// If not, how much later an input may arrive than another, and still be handled first.
+    max_overtaking: Duration,
     /// The first input behind each claim.
     allowed: BTreeMap<Claim, Input>,
     /// The claims that no delta has met yet.
@@ -215,7 +229,7 @@ impl Link {
         for index in 0..self.due.len() {
             let Due { claim, input, .. } = self.due[index];
             let is_overtaken = input.at < *progress.of(input);
-            let is_overdue = is_overtaken || input.at + MAX_OVERTAKING < delta.sent.time;
+            let is_overdue = is_overtaken || input.at + READ_TIME < delta.sent.time;
             if is_overdue && !claim.is_met_by(delta) {
                 let omission = omission.get_or_insert_with(|| self.compare(delta));
                 let due = &mut self.due[index];
@@ -261,7 +275,7 @@ impl Link {
             let has_read = if self.is_prompt {
                 input.at < delta.sent.time
             } else {
-                input.at + MAX_OVERTAKING < *progress.of(input)
+                input.at + self.max_overtaking < *progress.of(input)
             };
             has_read && !self.is_optional(claim, input)
         });
