@@ -178,7 +178,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     // Each of these layers covers the ones before it.
     picture.draw_faults(story, &transcript.faults, bottom);
     picture.draw_lanes(story.nodes, top + GAP_ABOVE_LANES, bottom);
-    picture.draw_batches(transcript, bottom);
+    picture.draw_batches(transcript);
     let delivered = picture.draw_messages(transcript);
     picture.draw_marks(&transcript.sentences);
     for (&(node, y), values) in &delivered {
@@ -427,11 +427,12 @@ impl Picture {
         }
     }
 
-    /// Draws a bar while a batch waits for more values. One that never ends reaches down to `bottom`.
-    fn draw_batches(&mut self, transcript: &Transcript, bottom: u64) {
-        for (&(node, start), end) in &transcript.batches {
-            let rows = self.row(start)..end.map_or(bottom, |at| self.row(at));
-            self.bar(node, rows, Bar::Batch);
+    /// Draws a bar from the start of each batch to its end.
+    fn draw_batches(&mut self, transcript: &Transcript) {
+        for (&(node, start), &end) in &transcript.batches {
+            if let Some(end) = end {
+                self.bar(node, self.row(start)..self.row(end), Bar::Batch);
+            }
         }
     }
 
