@@ -46,10 +46,14 @@ const CASES: &[Case] = &[
         ],
     },
     Case {
-        behaviour: "never answers a read, and is often paused",
+        behaviour: "never answers a read, whether or not it is paused",
         bug: Sends(&["read_ok"], |_| Effect::Drop),
-        runs: &[maelstrom(ALL, "workload g-set --nemesis pause --nemesis-interval 0.3 --rate 50")
-            .fails_with(&["no read succeeded, of * of them while the testbed had killed or paused"])],
+        runs: &[
+            maelstrom(ALL, "workload g-set --nemesis pause --nemesis-interval 0.3 --rate 50")
+                .fails_with(&["no read succeeded, of *: no reply came within"]),
+            maelstrom(ALL, "workload g-set --nemesis kill --nemesis-interval 0.3 --rate 50")
+                .fails_with(&["no read succeeded, of * of them while the testbed had killed"]),
+        ],
     },
     Case {
         behaviour: "answers topology after 5.3 s",
