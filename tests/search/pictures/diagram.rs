@@ -322,14 +322,17 @@ impl Diagram<'_> {
 
     fn check_legend(&self, cases: &mut Cases) {
         // Each pen, bar and mark, by its colour or its character.
-        let is_symbol =
-            |it: &&Element<'_>| it.is("line") || it.is("rect") || it.get("font-weight") == "700";
+        let is_symbol = |it: &&Element<'_>| {
+            ["line", "path", "rect"].iter().any(|tag| it.is(tag)) || it.get("font-weight") == "700"
+        };
         let symbols = self
             .drawing
             .iter()
             .filter(is_symbol)
             .map(|it| match it.text {
-                "\n" => [it.get("stroke"), it.get("fill")].concat(),
+                "\n" => [it.get("stroke"), it.get("fill")]
+                    .concat()
+                    .replace("none", ""),
                 mark => mark.into(),
             });
         let mut drawn = BTreeSet::from_iter(symbols);

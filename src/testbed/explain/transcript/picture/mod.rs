@@ -364,6 +364,10 @@ impl Picture {
 
     /// Outlines a partition's band, whose pale shade a projector would lose.
     fn edge(&mut self, x: usize, width: usize, rows: Range<u64>) {
+        if rows.is_empty() {
+            return;
+        }
+
         let Range { start, end } = rows;
         let style = format!("fill=\"none\" stroke=\"{FAULT_COLOUR}\"");
         self.out += &format!("<path d=\"M{x} {start}h{width}V{end}H{x}z\" {style}/>\n");
