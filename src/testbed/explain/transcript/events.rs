@@ -98,9 +98,8 @@ impl Tracer<'_> {
                 format!("{name} detects a restart of {peer}: its epoch is higher than before")
             }
             Event::Restored(items, epoch) => {
-                format!(
-                    "{name} reads {items} values from its journal and begins incarnation {epoch}"
-                )
+                let values = plural(*items as usize, "value");
+                format!("{name} reads {values} from its journal and begins incarnation {epoch}")
             }
             Event::FromThePast(peer, _) => {
                 format!(
