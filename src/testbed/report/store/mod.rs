@@ -29,6 +29,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::recording::cleanup;
@@ -49,7 +50,7 @@ pub struct RunDir {
     /// The Unix time at which the command took the directory.
     opened: Duration,
     /// The store's list of runs; `None` if the directory is not in `store`.
-    list: Option<File>,
+    list: Option<Arc<File>>,
     /// Warnings about eviction and the links in `store`.
     pub warnings: Vec<String>,
     /// An OS file lock. It is released when the process ends, and nodes do not inherit it.
@@ -115,7 +116,7 @@ impl RunDir {
         Ok(RunDir {
             path: store.join(run),
             opened: timestamp::now(),
-            list: Some(list),
+            list: Some(Arc::new(list)),
             warnings,
             _lock: None,
         })
@@ -126,7 +127,7 @@ impl RunDir {
         RunDir {
             path: cleanup::star_directory(&self.path),
             opened: self.opened,
-            list: self.list.as_ref().and_then(|list| list.try_clone().ok()),
+            list: self.list.clone(),
             warnings: Vec::new(),
             _lock: None,
         }
@@ -237,7 +238,7 @@ impl RunDir {
 /// is about to start.
 fn evict_unless_in_use(store: &Path, list: &mut File, kind: Kind) -> io::Result<Option<String>> {
     // Every active run holds a shared lock on the list.
-    if !try_lock_exclusive(list) {
+    if list.try_lock().is_err() {
         return Ok(None);
     }
     let needs_warning = eviction::make_room(store, list, kind)?;
@@ -311,6 +312,11 @@ impl Drop for RunDir {
             // The run is complete without the index, and the next run rewrites it.
             let _ = self.update_index();
         }
+
+        // Closing is not enough, because a child shares the file between `fork` and `exec`.
+        if let Some(list) = self.list.take().and_then(Arc::into_inner) {
+            let _ = list.unlock();
+        }
     }
 }
 
@@ -341,16 +347,6 @@ pub fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
         // On a file system without locks the command runs without this protection.
         Err(TryLockError::Error(_)) | Ok(()) => Ok(file),
     }
-}
-
-/// Tries to take the exclusive lock, which succeeds only if no other run has the list open.
-///
-/// A child process shares the file between `fork` and `exec`, so this retries briefly.
-fn try_lock_exclusive(list: &File) -> bool {
-    (0..10).any(|attempt| {
-        std::thread::sleep(Duration::from_millis(attempt));
-        list.try_lock().is_ok()
-    })
 }
 
 /// Points `link` at a run, atomically replacing any earlier link. Returns a warning if that failed,

@@ -97,6 +97,24 @@ fn no_run_is_deleted_while_another_process_uses_the_store() {
 }
 
 #[test]
+fn a_child_that_shares_the_list_does_not_prolong_a_run() {
+    in_scratch_dir(|store| {
+        let first = start(store, "echo");
+        // A child process has such a copy between `fork` and `exec`.
+        let _copy = first.list.as_ref().unwrap().try_clone().unwrap();
+        let path = first.path.clone();
+
+        drop(first.for_star());
+        finish_runs(store, "echo", MAX_RUNS);
+        assert!(path.exists());
+
+        drop(first);
+        start(store, "echo");
+        assert!(!path.exists());
+    });
+}
+
+#[test]
 fn listed_paths_outside_the_store_are_never_deleted() {
     in_scratch_dir(|dir| {
         let (store, other) = (dir.join("store"), dir.join("other"));
