@@ -447,6 +447,29 @@ fn a_reply_that_maelstrom_rejects_is_shown_as_json() {
 }
 
 #[test]
+fn a_rejection_leads_only_if_it_accounts_for_the_failure() {
+    let message = r"... but instead received\n\n{}\n\nThis is malformed because:\n\n{}";
+    let rejection = format!(r#"{{:f :broadcast, :error "", :exception {{:cause "{message}"}}}}"#);
+    let final_rejection = rejection.replace(":error", ":final? true, :error");
+    let error = "{:f :broadcast, :error [:crash]}\n";
+
+    for (ok, history, cause) in [
+        (999, rejection.clone(), "lost [7]"),
+        (999, final_rejection, "rejected the reply"),
+        (0, error.repeat(999) + &rejection, "the first error was"),
+        (0, format!("{rejection}\n").repeat(999) + error, "rejected"),
+    ] {
+        let script = stub_with_history(ok, &history)
+            .replace(":workload {", ":workload {:valid? false, :lost (7), ")
+            .replace("\n :valid? true", "\n :valid? false");
+        let stdout = run_on_stub(1, "jvm-cause", "partition", &script).stdout;
+        let (_, verdict) = stdout.rsplit_once("FAIL: ").expect(&stdout);
+        let sentence = verdict.split("\n\n").next().unwrap();
+        sentence.unwrapped().assert_contains(cause);
+    }
+}
+
+#[test]
 fn logging_options_work_on_maelstrom() {
     let log = r#"echo 'INFO [12:00] n0 stderr - maelstrom.process hello'
 echo 'INFO [12:00] n0 stdout - maelstrom.net :send #maelstrom.net.message.Message{:src "n0"}'"#;

@@ -22,6 +22,10 @@ pub struct History {
     pub failures: Vec<Json<'static>>,
     /// For each `:f` with an error, how many operations timed out.
     pub timeouts: BTreeMap<String, u64>,
+    /// For each `:f` with an error, how many replies Maelstrom rejected.
+    pub rejections: BTreeMap<String, u64>,
+    /// Whether one of those was the reply to a final read.
+    pub has_rejected_final_reply: bool,
     /// The nodes whose final read succeeded; `None` if no operation is marked as final.
     pub final_readers: Option<Vec<String>>,
 }
@@ -54,11 +58,12 @@ impl History {
             return;
         }
 
-        let function = text_of(operation, "f").into();
-        let timeouts = self.timeouts.entry(function).or_default();
-        if has_timed_out(operation) {
-            *timeouts += 1;
-        }
+        let function = text_of(operation, "f");
+        let is_rejected = rejected::is_in_operation(operation);
+        *self.timeouts.entry(function.into()).or_default() += u64::from(has_timed_out(operation));
+        *self.rejections.entry(function.into()).or_default() += u64::from(is_rejected);
+        self.has_rejected_final_reply |= is_rejected && operation.get("final?").is_some();
+
         if !self.failures.iter().any(is_alike) {
             self.failures.push(operation.to_static());
         }

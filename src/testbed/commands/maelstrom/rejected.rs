@@ -7,6 +7,13 @@ use crate::recording::event::text_of;
 use crate::support::words::abridge;
 use crate::workloads::Profile;
 
+/// Whether a failed operation's exception holds a rejected reply.
+pub fn is_in_operation(operation: &Json<'_>) -> bool {
+    operation.get("exception").is_some_and(|exception| {
+        find_body(exception).is_some() || describe_in_text(text_of(exception, "cause")).is_some()
+    })
+}
+
 /// Describes the rejected reply in a failed operation, if its exception holds one.
 pub fn describe_in_operation(operation: &Json<'_>, profile: Profile) -> Option<String> {
     let exception = operation.get("exception")?;
