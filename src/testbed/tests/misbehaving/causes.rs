@@ -4,7 +4,7 @@ use hubcast::json::Json;
 
 use super::Bug::Sends;
 use super::logs::change_logs;
-use super::{ALL, Case, Effect, Message, check, maelstrom};
+use super::{ALL, Case, Effect, LATER, Message, check, maelstrom};
 
 const CASES: &[Case] = &[
     Case {
@@ -32,6 +32,13 @@ const CASES: &[Case] = &[
             "first problem: n* returned {\"offset\":*,\"msg\":*} in a poll instead of an [offset, \
              message] pair: *; Maelstrom rejects this reply",
         ])],
+    },
+    Case {
+        behaviour: "leaves out its list of values from some time on",
+        bug: Sends(&["read_ok"], |reply| {
+            reply.deliver_unless(reply.age > LATER, reply.deliver_without("messages"))
+        }),
+        runs: &[maelstrom("n1", "partition").fails_with(&["FAIL: *without a messages list"])],
     },
     Case {
         behaviour: "never sends another node a message",
