@@ -19,6 +19,9 @@ const MAX_FALLBACK_CONTRADICTIONS: f64 = 0.3;
 /// A field with at most this many distinct items may be a constant, such as a node's index.
 const MAX_CONSTANT_ITEMS: usize = 2;
 
+/// The fields of a client's request that a node has forwarded. They are never constants.
+const FORWARDED: [&str; 2] = ["broadcast.message", "add.element"];
+
 /// In a run with fewer items than this, a real carrier may look constant too.
 const MIN_ITEMS_TO_VARY: usize = 6;
 
@@ -110,7 +113,9 @@ impl Search<'_> {
         for field in &mut self.fields {
             let could_vary =
                 has_enough_items && (field.numbers >= MIN_NUMBERS_TO_VARY || has_varied_field);
-            let is_constant = could_vary && field.distinct.len() <= MAX_CONSTANT_ITEMS;
+            let is_constant = could_vary
+                && field.distinct.len() <= MAX_CONSTANT_ITEMS
+                && !FORWARDED.contains(&field.name.as_str());
             let allowed = field.numbers as f64 * MAX_CONTRADICTIONS;
             let holds_items = field.unknown as f64 <= allowed && !is_constant;
             field.is_candidate = field.numbers > 0 && (holds_items || field.is_known);
