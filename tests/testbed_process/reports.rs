@@ -106,7 +106,7 @@ fn partition_shows_recovery_per_fault_kind_and_the_median() {
     median.assert_starts_with("median ");
     median.assert_ends_with(" ms");
     earlier[0].assert_starts_with("one-way ");
-    earlier[0].assert_ends_with("  n0's side");
+    earlier[0].assert_ends_with("  n0's side ->");
     let kinds = BTreeSet::from_iter(earlier.iter().map(|row| row.split(' ').next()));
     assert!(
         kinds.len() >= 3 && kinds.len() == earlier.len(),
