@@ -17,7 +17,7 @@ use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::support::words::{join, shorten_to};
 use crate::workloads::Mark;
 
-/// How long a process usually takes at most to read an input.
+/// How much longer than at its quickest a process usually takes to act on an input.
 const READ_TIME: Duration = Duration::from_millis(250);
 
 /// A process with threads may handle two inputs out of order, if they arrive within this time. One
@@ -52,6 +52,59 @@ struct Input {
     is_request: bool,
 }
 
+/// How quickly a run's nodes act on their inputs.
+#[derive(Clone, Copy, Default)]
+pub struct Pace {
+    /// Whether they read each input as it arrives.
+    is_prompt: bool,
+    /// If not, the shortest time from a client's value to a delta with it.
+    quickest_delta: Duration,
+    slowest_reply: Duration,
+}
+
+impl Pace {
+    /// Measures the nodes that have sent these `deltas`.
+    pub fn measure(run: &Recorded<'_>, deltas: &[Delta], is_prompt: bool) -> Pace {
+        let is_served = |it: &&Operation<'_>| {
+            it.outcome == Completion::Ok
+                && it.node.is_some_and(|node| !run.is_down_at(node, it.begun))
+        };
+        let served = || run.operations.iter().filter(is_served);
+
+        let given: BTreeMap<(usize, i64), Instant> = served()
+            .rev()
+            .filter_map(|it| {
+                Some((
+                    (it.node?, it.request.get("value")?.as_int()?),
+                    it.begun.time,
+                ))
+            })
+            .collect();
+        let delays = deltas.iter().filter_map(|delta| {
+            Some(delta.sent.time - *given.get(&(delta.src, *delta.values.last()?))?)
+        });
+
+        Pace {
+            is_prompt,
+            quickest_delta: delays.min().unwrap_or_default(),
+            slowest_reply: served()
+                .filter_map(Operation::duration)
+                .max()
+                .unwrap_or_default(),
+        }
+    }
+
+    /// How long a thread may hold up this input, as far as the replies show.
+    fn hold_up(self, input: Input) -> Duration {
+        2 * self.slowest_reply * u32::from(input.is_request)
+    }
+
+    /// How much later an input may arrive than another, and still be handled first.
+    fn max_overtaking(self) -> Duration {
+        MIN_OVERTAKING + 2 * self.slowest_reply
+    }
+}
+
 /// What the rules make of one node's inputs, since it last started.
 #[derive(Clone)]
 pub struct Node {
@@ -61,21 +114,14 @@ pub struct Node {
 }
 
 impl Node {
-    /// A node that has just started. `is_prompt` says that it reads each input as it arrives.
-    pub fn new(run: &Recorded<'_>, is_prompt: bool) -> Node {
-        let is_served = |it: &&Operation<'_>| {
-            it.outcome == Completion::Ok
-                && it.node.is_some_and(|node| !run.is_down_at(node, it.begun))
-        };
-        let replies = run.operations.iter().filter(is_served);
-        let slowest = replies.filter_map(Operation::duration).max();
+    /// A node that has just started, in a cluster of this many `nodes`.
+    pub fn new(nodes: usize, pace: Pace) -> Node {
         let link = Link {
-            is_prompt,
-            max_overtaking: MIN_OVERTAKING + 2 * slowest.unwrap_or_default(),
+            pace,
             ..Link::default()
         };
         Node {
-            links: vec![link; run.nodes.len()],
+            links: vec![link; nodes],
             progress: Progress::default(),
         }
     }
@@ -151,10 +197,7 @@ struct Due {
 /// One node's side of a link.
 #[derive(Clone, Default)]
 struct Link {
-    /// Whether the node reads each input as it arrives.
-    is_prompt: bool,
-    /// If not, how much later an input may arrive than another, and still be handled first.
-    max_overtaking: Duration,
+    pace: Pace,
     /// The first input behind each claim.
     allowed: BTreeMap<Claim, Input>,
     /// The claims that no delta has met yet.
@@ -193,7 +236,7 @@ impl Link {
             .from_neighbour
             .get(&value)
             .is_some_and(|at| *at < input.at);
-        if !(is_old && self.is_prompt || self.allowed.contains_key(&Claim::Value(value))) {
+        if !(is_old && self.pace.is_prompt || self.allowed.contains_key(&Claim::Value(value))) {
             self.add(Claim::Value(value), input, !is_old);
         }
     }
@@ -228,8 +271,9 @@ impl Link {
         let mut omission = None;
         for index in 0..self.due.len() {
             let Due { claim, input, .. } = self.due[index];
-            let is_overtaken = input.at < *progress.of(input);
-            let is_overdue = is_overtaken || input.at + READ_TIME < delta.sent.time;
+            let is_overtaken = input.at + self.pace.hold_up(input) < *progress.of(input);
+            let deadline = input.at + self.pace.quickest_delta + READ_TIME;
+            let is_overdue = is_overtaken || deadline < delta.sent.time;
             if is_overdue && !claim.is_met_by(delta) {
                 let omission = omission.get_or_insert_with(|| self.compare(delta));
                 let due = &mut self.due[index];
@@ -272,10 +316,10 @@ impl Link {
         // And no input that it has certainly read is left out.
         let mut unmet = self.due.iter().filter(|it| !it.claim.is_met_by(delta));
         let has_omission = unmet.any(|&Due { claim, input, .. }| {
-            let has_read = if self.is_prompt {
+            let has_read = if self.pace.is_prompt {
                 input.at < delta.sent.time
             } else {
-                input.at + self.max_overtaking < *progress.of(input)
+                input.at + self.pace.max_overtaking() < *progress.of(input)
             };
             has_read && !self.is_optional(claim, input)
         });
@@ -288,7 +332,7 @@ impl Link {
             return false;
         };
         let copy = self.from_neighbour.get(&value);
-        copy.is_some_and(|at| *at == input.at || !self.is_prompt)
+        copy.is_some_and(|at| *at == input.at || !self.pace.is_prompt)
     }
 
     /// Puts `delta` beside the one that the rules give once all input is read.
@@ -315,4 +359,65 @@ impl Link {
 fn quote(values: &[i64], offset: u64, ack: u64) -> String {
     let values = shorten_to(&format!("[{}]", join(values, ",")), MAX_QUOTE);
     format!("{values} at offset {offset}, ack {ack}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explain::causes::tests::sample::Sample;
+
+    /// A delta at offset 0, sent at this time in milliseconds.
+    fn delta(at: u64, [src, dest]: [usize; 2], values: &[i64], ack: u64) -> Delta {
+        let time = Instant::from_millis(at);
+        Delta {
+            src,
+            dest,
+            offset: 0,
+            values: values.into(),
+            ack,
+            extras: String::new(),
+            sent: Mark {
+                time,
+                ..Mark::default()
+            },
+            fault: None,
+            passages: Vec::new(),
+        }
+    }
+
+    /// A hub that has got 11 from a client at 0 ms, and has replied to it at `reply` ms.
+    fn hub(reply: u64, deltas: &[Delta]) -> Node {
+        let mut sample = Sample::new(&["n0", "n1", "n2"]);
+        sample.add_op([0, reply], (0, "n0"), r#""op":"broadcast","value":11"#, "");
+
+        let mut hub = Node::new(
+            3,
+            Pace::measure(&sample.into_files().parse(), deltas, false),
+        );
+        hub.queue(1, &[11], None, Instant::ZERO);
+        hub
+    }
+
+    #[test]
+    fn an_earlier_omission_is_the_wrong_delta_unless_lag_explains_it() {
+        let deltas = [delta(900, [0, 1], &[11], 0), delta(950, [0, 2], &[], 7)];
+        for (quickest, blamed) in [(900, &deltas[1]), (10, &deltas[0])] {
+            let mut hub = hub(1, &[delta(quickest, [0, 1], &[11], 0)]);
+            hub.receive(&delta(0, [1, 0], &[12], 0), Instant::from_millis(400));
+
+            assert!(hub.send(&deltas[0]).is_ok());
+            assert_eq!(hub.send(&deltas[1]).unwrap_err().sent, blamed.sent);
+        }
+    }
+
+    #[test]
+    fn a_request_that_was_slow_to_handle_is_not_a_skipped_value() {
+        for (reply, is_skipped) in [(400, false), (1, true)] {
+            let mut hub = hub(reply, &[]);
+            hub.queue(1, &[12], None, Instant::from_millis(50));
+
+            assert!(hub.send(&delta(240, [0, 1], &[12], 0)).is_ok());
+            assert_eq!(hub.find_skipped_value().is_some(), is_skipped);
+        }
+    }
 }
