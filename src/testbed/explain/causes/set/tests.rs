@@ -234,6 +234,32 @@ fn a_relay_is_blamed_unless_the_origin_has_left_out_a_peer() {
 }
 
 #[test]
+fn a_relay_is_blamed_in_a_grid_whose_origin_has_many_neighbours() {
+    let mut sample = Sample::new(&["n0", "n1", "n2", "n3", "n4"]);
+    let grid: [&[u64]; 5] = [&[1, 3], &[0, 2, 4], &[1], &[0, 4], &[1, 3]];
+    for (origin, neighbours) in (0..).zip(grid) {
+        let (at, name) = (origin * 100, format!("n{origin}"));
+        let request = format!(r#""op":"broadcast","value":{}"#, origin + 5);
+        sample.add_op([at, at + 1], (origin as _, &name), &request, "");
+        for peer in neighbours {
+            let copy = format!(r#""type":"copy","value":{}"#, origin + 5);
+            sample.send([at + 2, at + 20], &name, &format!("n{peer}"), &copy);
+        }
+    }
+    sample.add_op(
+        [900, 901],
+        (3, "n3"),
+        r#""op":"read""#,
+        r#""ranges":[[5,5],[8,9]]"#,
+    );
+
+    let conclusion = explain(&sample.into_files().parse(), Some("6"))
+        .unwrap()
+        .conclusion;
+    conclusion.assert_contains("n0 received it at 0.120 s");
+}
+
+#[test]
 fn shows_the_message_that_overwrote_a_nodes_state() {
     let mut replaced = String::new();
     for round in 0..4 {
