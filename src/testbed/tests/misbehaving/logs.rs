@@ -78,6 +78,13 @@ const CASES: &[Case] = &[
         runs: &[maelstrom(ALL, KAFKA).passes_with(&["offset 18446744073709551615", "!rejects"])],
     },
     Case {
+        behaviour: "adds an unsigned -1 to a reply that has no offset",
+        bug: Sends(&["commit_offsets_ok"], |reply| {
+            reply.deliver_with("offset", unsigned_minus_one())
+        }),
+        runs: &[strict(ALL, KAFKA).fails_with(&["unexpected field offset", "!not checked"])],
+    },
+    Case {
         behaviour: "shows only the first three messages of each log",
         bug: Sends(&["poll_ok"], |reply| {
             let is_old = |entry: &Json<'_>| pair(entry).is_some_and(|[offset, _]| offset < Some(3));
