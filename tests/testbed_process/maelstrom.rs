@@ -456,7 +456,7 @@ fn a_rejection_leads_only_if_it_accounts_for_the_failure() {
     for (ok, history, cause) in [
         (999, rejection.clone(), "lost [7]"),
         (999, final_rejection, "rejected the reply"),
-        (0, error.repeat(999) + &rejection, "the first error was"),
+        (0, format!("{rejection}\n") + &error.repeat(999), "crash"),
         (0, format!("{rejection}\n").repeat(999) + error, "rejected"),
     ] {
         let script = stub_with_history(ok, &history)

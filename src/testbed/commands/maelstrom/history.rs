@@ -96,9 +96,11 @@ impl History {
             .find_map(|operation| rejected::describe_in_operation(operation, profile))
     }
 
-    /// Describes the first error of this kind of operation.
+    /// Describes the first error of this kind of operation, other than a rejected reply.
     pub fn describe_error(&self, function: &str) -> Option<String> {
-        let mut failures = self.failures_of(function);
+        let mut failures = self
+            .failures_of(function)
+            .filter(|it| !rejected::is_in_operation(it));
         let (operation, error) = failures.find_map(|it| Some((it, it.get("error")?)))?;
         Some(if has_timed_out(operation) {
             "the first failure was a timeout".into()

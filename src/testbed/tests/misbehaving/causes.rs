@@ -41,6 +41,29 @@ const CASES: &[Case] = &[
         runs: &[maelstrom("n1", "partition").fails_with(&["FAIL: *without a messages list"])],
     },
     Case {
+        behaviour: "leaves out an empty list of values",
+        bug: Sends(&["read_ok"], |reply| {
+            let is_empty = reply.list("messages").is_empty();
+            reply.deliver_unless(is_empty, reply.deliver_without("messages"))
+        }),
+        runs: &[maelstrom(
+            ALL,
+            "test -w broadcast --rate 100 --latency 200 --availability total",
+        )
+        .fails_with(&["FAIL: *without a messages list"])],
+    },
+    Case {
+        behaviour: "leaves out every other list of values, and value 1 in the rest",
+        bug: Sends(&["read_ok"], |reply| {
+            if reply.received % 2 == 1 {
+                return reply.deliver_without("messages");
+            }
+            reply.change_list("messages", |it| it.retain(|value| *value != Json::Int(1)))
+        }),
+        runs: &[maelstrom(ALL, "test -w broadcast --rate 50 --node-count 9")
+            .fails_with(&["FAIL: *lost", "without a messages list"])],
+    },
+    Case {
         behaviour: "never sends another node a message",
         bug: Sends(&["delta", "sync", "ack"], |_| Effect::Drop),
         runs: &[maelstrom(ALL, "test -w broadcast")
