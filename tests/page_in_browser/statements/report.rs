@@ -78,12 +78,17 @@ pub fn check(page: &mut Page, seed: u64, coverage: &mut Coverage) {
 
 /// The real clock and a long recording take seconds, so their turns come rarely.
 fn draw_options(seed: u64, dir: &Path) -> String {
-    match seed % 40 {
-        7 => {
-            let node = quote(root().join("src/lesson/programs/13-log.py"));
-            format!("-w kafka --node-count 2 --time-limit 2 --rate 30 --quiet 0 --bin {node}")
-        }
-        17 => prepare_crash(dir, env!("CARGO_BIN_EXE_flood")),
+    let run_briefly = |options, path| {
+        let node = quote(root().join(path));
+        format!("-w {options} --node-count 2 --time-limit 1 --quiet 0 --bin {node}")
+    };
+    match seed % 45 {
+        7 => run_briefly("kafka --rate 60", "src/lesson/programs/13-log.py"),
+        40..43 => run_briefly(
+            "lin-kv --rate 150 --latency 1",
+            "tests/page_in_browser/statements/stale_store.py",
+        ),
+        17 | 43 | 44 => prepare_crash(dir, env!("CARGO_BIN_EXE_flood")),
         27 => prepare_crash(dir, env!("CARGO_BIN_EXE_star")),
         37 => TOO_LONG.to_owned(),
         _ => draw_virtual_options(seed),
@@ -131,7 +136,8 @@ fn draw_virtual_options(seed: u64) -> String {
         (1, _) => ("broadcast --bin star", fault),
         (2, 1..=3) => ("broadcast --bin flood --topology total", fault),
         (2, 4) => return format!("-w broadcast {LIMITED}"),
-        (2, 5 | 6) => return format!("-w broadcast --bin flood {LIMITED}"),
+        (2, 5 | 6) => return format!("-w broadcast --bin flood --topology line {LIMITED}"),
+        (2, 8) => return format!("-w broadcast --hubs 5 --within-ms 1200 {LIMITED}"),
         (2, 9) => (
             "broadcast --bin star",
             "--nemesis kill --nemesis-kind hub --nemesis-interval 1",
@@ -141,7 +147,13 @@ fn draw_virtual_options(seed: u64) -> String {
         _ => ("broadcast", fault),
     };
 
-    let nodes = random.pick(&[2, 3, 5, 5]);
+    let has_several_hubs = seed % 4 == 3 && turn % 3 == 1;
+    let nodes = random.pick(&["2", "3", "5", "5"]);
+    let nodes = if has_several_hubs {
+        "7 --hubs 3"
+    } else {
+        nodes
+    };
     let latency = random.pick(&["0", "100", "250", "50 --latency-dist exponential"]);
     let quirks = random.pick(&["yes", "no"]);
     // Some nodes may have no client, where the workload allows that.

@@ -18,7 +18,7 @@ const checkLines = () => {
   }
 };
 
-const nodeOfLane = y => truth.nodes.findLast((_, node) => plot.y(node) <= y);
+const nodeOfLane = y => truth.nodes.find((_, node) => Math.abs(plot.y(node) - y) < plot.pitch / 2);
 
 /** The number on a bar is the size of its batch, whose sentence has been checked. */
 const checkBars = () => {
@@ -55,7 +55,23 @@ const checkSlots = () => {
   }
 };
 
+/** The present crosses the band of each node that is down or paused, and a partition's shade. */
+const checkBands = () => {
+  const now = plot.x(state.t);
+  const [starts, ends] = ['moveTo', 'lineTo'].map(it => spyOn('lamport', it, drawAbsences));
+  const crossed = starts.filter(([x], k) => x <= now && now < ends[k][0]);
+  const absent = truth.nodes.filter(node => outageAt(node, state.t));
+  expect('the outages in the diagram', crossed.map(([, y]) => nodeOfLane(y)).sort(), absent.sort());
+
+  const shades = spyOn('lamport', 'fillRect', () => shadeCuts(plot.c, t => t, 0, 9, 0, Infinity));
+  const isShaded = shades.some(
+    ([t, , length]) => length > 1 && t <= state.t && state.t < t + length,
+  );
+  expect('the shade of a partition', isShaded, Boolean(partitionAt(state.t)));
+};
+
 const checkDiagram = () => {
+  if (!hasColumns && state.t < truth.end) checkBands();
   checkLines();
   checkSuspicions();
   checkSlots();
@@ -63,4 +79,6 @@ const checkDiagram = () => {
 
   const visible = truth.notes.filter(it => it.t >= plot.begin && it.t <= plot.end);
   expect('the events in view', $('noteshead').textContent, `Events in view: ${visible.length}`);
+  const times = visible.slice(0, 6).map(it => inSeconds(it.t));
+  expect('the times of the events in view', textsOf($('notes').querySelectorAll('.num')), times);
 };

@@ -163,6 +163,7 @@ const checkMessage = ([i, message]) => {
   expect('the title of a message', title, `${kindOfMessage(message)} ${src} → ${dest}`);
   const fate = `Sent at ${inSeconds(t)}. ${wordFate(message)} Number ${id} in messages.jsonl.`;
   expect('the fate of a message', parts[1].textContent, fate);
+  expect('where the button of a message leads', followButtons(parts[0]), [t]);
   expect('the JSON of a message', JSON.parse(find('pre').textContent), {src, dest, body});
 
   if (body.type === 'sync')

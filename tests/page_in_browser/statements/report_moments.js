@@ -62,9 +62,12 @@ const wordNode = (node, t) => {
   }
 
   const hub = truth.design === 'star' ? 'the hub' : 'the root hub';
+  const isParent = data.parent.includes(indexOf(node)) && node !== 'n0';
+  const role =
+    wordIf('a second hub', isParent, 'a hub') || `a leaf of n${data.parent[indexOf(node)]}`;
   const holdings = `${countHeld(node, t)} of ${counted(countAdded(t), 'value')}`;
   return [
-    `Node ${node}, ${node === 'n0' ? hub : 'a leaf of n0'}`,
+    `Node ${node}, ${node === 'n0' ? hub : role}`,
     wordIf(
       'what a node holds',
       !truth.showsReads,
@@ -136,7 +139,12 @@ const backupHubsAt = t => {
 
 const checkTree = (t, written, flying) => {
   const cut = partitionAt(t);
-  const suspects = [...truth.links.values()].filter(link => isSuspected(link, t)).length;
+  const suspects = [...truth.links.values()].filter(link => isSuspected(link, t));
+  const nodeAt = ([x, y]) =>
+    truth.nodes.find((_, node) => distanceTo(node, {x, y}) < tree.rim(node) + 1);
+  const starts = spyOn('tree', 'moveTo', drawSuspectLinks).map(nodeAt);
+  expect('who suspects in the tree', starts.sort(), suspects.map(it => it.src).sort());
+
   const hubs = state.backupHubs.map(node => `n${node}`);
   expect('the backup hubs', hubs.toSorted(), backupHubsAt(t));
 
@@ -144,7 +152,7 @@ const checkTree = (t, written, flying) => {
     truth.isSet && `${counted(countAdded(t), 'value')} so far`,
     `${counted(flying.length, 'message')} in flight`,
     wordIf('a partition in the tree', cut, cut && wordPartition(cut)) || 'no partition',
-    wordIf('suspects in the tree', suspects, `${counted(suspects, 'link')} suspect`),
+    wordIf('suspects in the tree', suspects.length, `${counted(suspects.length, 'link')} suspect`),
     wordIf('a backup hub in the tree', hubs.length, `backup hub: ${listed(hubs)}`),
   ];
   const hub = truth.hasQueues ? wordHub(t) : '';
@@ -218,7 +226,9 @@ const traceLines = (t, width) => {
 /** The picture of a link must have more of the cut's ink on the side whose messages are dropped. */
 const checkDirections = ({t, src_dest: pairs}) => {
   const points = traceLines(t, 2.5);
-  for (const [src, dest] of pairs.filter(pair => pair.includes(0))) {
+  for (const [src, dest] of pairs.filter(
+    ([a, b]) => data.parent[a] === b || data.parent[b] === a,
+  )) {
     const [x, y] = [tree.x, tree.y].map(at => (at(src) + at(dest)) / 2);
     const near = points.filter(point => Math.hypot(point.x - x, point.y - y) < 20);
     const leans = near.some(point => distanceTo(dest, point) - distanceTo(src, point) > 1);
@@ -231,13 +241,25 @@ const checkDirections = ({t, src_dest: pairs}) => {
   }
 };
 
-/** A paused node has two bars. */
-const checkPauses = ({t}) => {
-  const points = traceLines(t, 2.6);
+/** A dead node has a cross, a paused one two thicker bars, and one that is cut off a dashed rim. */
+const checkNodeMarks = t => {
+  const lines = spyOn('tree', 'lineTo', drawNodes);
+  const markOf = (_, node) => {
+    const line = lines.find(([x, y]) => distanceTo(node, {x, y}) < tree.radiusOf(node));
+    return line && (line[2] > 2 ? 'paused' : 'down');
+  };
+  const outages = truth.nodes.map(node => outageAt(node, t));
+  expect('the outages in the tree', truth.nodes.map(markOf), outages);
+  if (truth.design === 'other') return;
+
+  const isCut = (a, b) => partitionAt(t)?.src_dest.some(it => it.includes(a) && it.includes(b));
+  const isApart = node =>
+    node > 0 && (isCut(node, data.parent[node]) || isApart(data.parent[node]));
+  const rims = spyOn('tree', 'setLineDash', drawNodes).filter((_, k) => k % 2 === 0);
   expect(
-    'which nodes are drawn as paused',
-    truth.nodes.filter((_, node) => points.some(it => distanceTo(node, it) < tree.radiusOf(node))),
-    truth.nodes.filter(node => outageAt(node, t) === 'paused'),
+    'which nodes are cut off',
+    rims.map(([dashes]) => dashes.length > 0),
+    truth.nodes.map((_, node) => isApart(node)),
   );
 };
 
@@ -267,9 +289,10 @@ const checkMoment = t => {
   checkTree(t, written, flying);
   checkFlights(t, flying);
   checkColours(flying);
+  checkNodeMarks(t);
   checkDiagram();
   if (truth.hasQueues) checkStacks(t);
-  for (const node of new Set(['n0', ...sample(data.names, 2)])) {
+  for (const node of new Set(['n0', truth.nodes[1], ...sample(data.names, 2)])) {
     checkNode(node, t);
     if (truth.isSet) checkFill(node, t);
   }
@@ -278,11 +301,12 @@ const checkMoment = t => {
 const checkMoments = () => {
   const times = sample(truth.steps, 3, it => it.event).map(it => it.t);
   const lost = findBatches('n0', true).filter(it => it.isLost);
-  const beforeLosses = sample(lost, 2).map(it => it.start);
+  const beforeLosses = sample(lost, 2).map(it => it.end - 1);
   for (const t of new Set([...times, ...beforeLosses, truth.end])) checkMoment(t);
 
   for (const fault of sample(truth.faults, 4, it => it.event)) {
-    if (fault.nodes) checkPauses(fault);
-    else if (truth.design !== 'other' && partitionAt(fault.t) === fault) checkDirections(fault);
+    drawAt(fault.t);
+    checkNodeMarks(fault.t);
+    if (truth.design !== 'other' && partitionAt(fault.t) === fault) checkDirections(fault);
   }
 };
