@@ -135,6 +135,43 @@ const checkFault = (fault, k) => {
   );
 };
 
+/** The results choose the operations, and the recording has their ends and times. */
+const checkDisorder = ({key, operations}, k) => {
+  const [heading, canvas] = ['h3', 'canvas'].map(it => $('disorders').querySelectorAll(it)[k]);
+  const rows = operations.map(({client, start_s, did}) => {
+    const own = truth.history.filter(it => it.client === client);
+    const [begin, end] = own.slice(
+      own.findLastIndex(it => it.event === 'invoke' && it.t / 1e6 === start_s),
+    );
+    const {dest} = truth.asked.find(it => it.src === (begin.src ?? client) && it.t >= begin.t);
+    return {who: `${client} at ${dest}`, did, from: begin.t, to: end.event === 'ok' && end.t};
+  });
+  const wordRow = ({who, did, from, to}) =>
+    `${who} ${did}, from ${from / 1e6} s${to ? ` to ${to / 1e6} s` : ''}`;
+  expect(
+    'a disorder',
+    [heading.firstChild.textContent, followButtons(heading), canvas.ariaLabel],
+    [`Key ${key} `, [rows[0].from], rows.map(wordRow).join('; ')],
+  );
+
+  canvas.id = `disorder${k}`;
+  const [texts, bars] = ['fillText', 'fillRect'].map(method =>
+    spyOn(canvas.id, method, () => drawDisorder(canvas, operations)),
+  );
+  const labels = texts.splice(-2 * rows.length).map(([text]) => text);
+  const wordLabels = (it, row) => [it.who, (row === rows.length - 1 ? '✕ ' : '') + it.did];
+  expect('the labels of a disorder', labels, rows.flatMap(wordLabels));
+
+  // The other texts are the axis. A bar is at least four pixels long.
+  const [[t0, x0], [t1, x1]] = texts.map(([text, x]) => [parseFloat(text) * 1e6, x]);
+  const x = t => x0 + ((t - t0) * (x1 - x0)) / (t1 - t0);
+  for (const [row, {from, to}] of rows.entries()) {
+    const [left, , width] = bars[row];
+    const errors = [left - x(from), to ? width - Math.max(4, x(to) - x(from)) : 0];
+    expect('a bar of a disorder, in pixels too far', errors.map(Math.round), [0, 0]);
+  }
+};
+
 const checkJumps = () => {
   const wordJump = (fault, k) => {
     const number = truth.faults.slice(0, k + 1).filter(it => it.event === 'cut').length;
@@ -205,6 +242,7 @@ const checkResults = () => {
   checkFigures();
   checkMetrics();
   truth.outcome.faults.forEach(checkFault);
+  truth.outcome.disorders.forEach(checkDisorder);
   checkJumps();
   checkPromises();
   checkExtent();

@@ -10,8 +10,8 @@ const listDisorders = () => {
     canvas.style.height = operations.length * ROW_HEIGHT + 24 + 'px';
     canvas.setAttribute('role', 'img');
     const texts = operations.map(({client, node, did, start_s, end_s}) => {
-      const end = end_s === null ? 'without a reply' : `to ${end_s} s`;
-      return `${client} at ${node} ${did}, from ${start_s} s ${end}`;
+      const end = end_s === null ? '' : ` to ${end_s} s`;
+      return `${client} at ${node} ${did}, from ${start_s} s${end}`;
     });
     canvas.setAttribute('aria-label', texts.join('; '));
     const start = operations[0].start_s * 1e6;
