@@ -63,7 +63,8 @@ const KINDS: &[(&[&str], &str)] = &[
         "step drops, step dropped, step delays, step late, step duplicates, step copy, step queued, \
          step reads, step gap, role backup, link armed, pill lost, pill late, pill copy, band cut, \
          band isolated, slow ack, restart, why hub, why off, ending heal, ending restart, \
-         ending quiet, ending down, ending acknowledged, ending sending, ending silent, ending dropped",
+         ending quiet, ending down, ending acknowledged, ending sending, ending silent, ending dropped, \
+         place",
     ),
 ];
 

@@ -87,6 +87,8 @@ const checkLinks = truth => {
       armed: truth.isArmed(a, b),
       used: truth.sent().some(each => joins(each, a, b)),
     });
+    for (const text of textsOf(`#${link.id} title`))
+      expectFacts('link', text, `n${a} n${b} ${truth.isCut(a, b) ? 'cut' : ''}`);
   }
 };
 
@@ -108,9 +110,17 @@ const colourFacts = (truth, message) => {
 const tagFacts = ({original, isCopy, lateBy}) =>
   `${original ? '\u21bb' : ''} ${isCopy ? 'copy' : lateBy ? 'late' : ''}`;
 
+const placeOf = id => $(id).transform.baseVal[0].matrix;
+
+/** Which of these nodes is nearest to an element on screen. */
+const findNearest = (id, nodes) => {
+  const gap = ({e, f}) => Math.hypot(e - placeOf(id).e, f - placeOf(id).f);
+  return nodes.toSorted((a, b) => gap(placeOf(`node-${a}`)) - gap(placeOf(`node-${b}`)))[0];
+};
+
 /** The direction from one node to another on screen, in degrees. */
 const findHeading = ({from, to}) => {
-  const [a, b] = [from, to].map(node => $(`node-${node}`).transform.baseVal[0].matrix);
+  const [a, b] = [from, to].map(node => placeOf(`node-${node}`));
   return (Math.atan2(b.f - a.f, b.e - a.e) * 180) / Math.PI;
 };
 
@@ -126,6 +136,13 @@ const checkPill = (truth, pill, message) => {
   if (note) expectFacts('pill', note, numbers);
   expect('pill', pill.classList[1], colourFacts(truth, message));
   expectFacts('tooltip', pill.querySelector('title').textContent, sendingFacts(truth, message));
+
+  // Pills make room for each other, a late one waits, and a dropped one stops.
+  const {at, from, to, fate, lateBy} = message;
+  const progress = (t - at) / drawnLatency(truth);
+  const isFree = $('messages').children.length === 1 && fate === 'arrived' && !lateBy;
+  if (isFree && Math.abs(progress - 0.5) > 0.1)
+    expect('place', `n${findNearest(pill.id, [from, to])}`, `n${progress < 0.5 ? from : to}`);
 
   const {angle} = pill.querySelector('.arrow').transform.baseVal[1];
   expect(
@@ -156,7 +173,8 @@ const checkPills = truth => {
 
   const recent = truth.given().filter(({at}) => t - at <= 0.35 * drawnLatency(truth));
   expect('request', all('#messages .client').length, recent.length);
-  for (const {id, body} of recent) {
+  for (const {id, to, body} of recent) {
+    expect('request', findNearest(`message-client-${id}`, truth.nodes), to);
     const label = body.txn ? txnFacts(body.txn) : (body.message ?? body.msg ?? body.delta ?? '?');
     const text = textsOf(`#message-client-${id} text`)[0] ?? '';
     // A long transaction is clipped.
