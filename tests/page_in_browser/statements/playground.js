@@ -91,6 +91,7 @@ const checkPage = async recording => {
   await checkStates(truth, instants);
   await checkViews(truth, instants);
   checkRestarts(truth);
+  checkCommits(truth);
   checkEnding(truth);
   return {mistakes: mistakes.slice(0, 3), kinds: [...checkedKinds]};
 };

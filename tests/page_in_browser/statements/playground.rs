@@ -111,6 +111,8 @@ const RARE_FOR_FULL: &[&str] = &[
     // The leader restarts.
     "nodes 3; journal; 0 send n0 11; 3000 delay n1 n0 by 100; 6000 send n2 12; 6290 kill n0; \
      6390 send n0 13; 6790 start n0",
+    // The leader commits on a timer, in a story without a transcript.
+    "nodes 2; 0 send n1 11; 1400 send n0 12; 3000 read n1",
     // Another node's write replaces a node's own.
     "nodes 3; latency 10; 0 txn n2 w 1 11; 3000 txn n1 w 1 12",
     // The hub gets writes that it has already replaced.

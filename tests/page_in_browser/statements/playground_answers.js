@@ -219,6 +219,14 @@ const checkRestarts = truth => {
   }
 };
 
+/** A log's message is committed before it is acknowledged, so by then some node must show it. */
+const checkCommits = ({requests, events}) => {
+  for (const {body, reply} of requests.filter(each => each.reply?.body.type === 'send_ok')) {
+    const first = events.find(each => each.values?.includes(body.msg));
+    expect('commit', [body.msg, first?.at <= reply.at], [body.msg, true]);
+  }
+};
+
 const shorten = items => (items.length > 5 ? `${items.slice(0, 3)} ${items.length - 3}` : items);
 
 const missingFacts = truth => {
