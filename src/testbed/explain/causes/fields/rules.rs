@@ -19,7 +19,8 @@ const MAX_FALLBACK_CONTRADICTIONS: f64 = 0.3;
 /// A field with at most this many distinct items may be a constant, such as a node's index.
 const MAX_CONSTANT_ITEMS: usize = 2;
 
-/// The fields of a client's request that a node has forwarded. They are never constants.
+/// The fields of a client's request that a node has forwarded. Alone in a message, neither is a
+/// constant.
 const FORWARDED: [&str; 2] = ["broadcast.message", "add.element"];
 
 /// In a run with fewer items than this, a real carrier may look constant too.
@@ -110,12 +111,20 @@ impl Search<'_> {
         let is_varied = |field: &Field| field.distinct.len() >= MIN_VARIED_ITEMS;
         let has_varied_field = self.fields.iter().any(is_varied);
 
+        // Go's structs put a zero into such a field even if the values are in another.
+        let is_forwarded = |field: &Field| FORWARDED.contains(&field.name.as_str());
+        let others = self
+            .fields
+            .iter()
+            .filter(|it| it.numbers > 0 && !is_forwarded(it));
+        let kinds_with_others = BTreeSet::from_iter(others.map(|field| field.kind));
+
         for field in &mut self.fields {
+            let is_request = is_forwarded(field) && !kinds_with_others.contains(&field.kind);
             let could_vary =
                 has_enough_items && (field.numbers >= MIN_NUMBERS_TO_VARY || has_varied_field);
-            let is_constant = could_vary
-                && field.distinct.len() <= MAX_CONSTANT_ITEMS
-                && !FORWARDED.contains(&field.name.as_str());
+            let is_constant =
+                could_vary && field.distinct.len() <= MAX_CONSTANT_ITEMS && !is_request;
             let allowed = field.numbers as f64 * MAX_CONTRADICTIONS;
             let holds_items = field.unknown as f64 <= allowed && !is_constant;
             field.is_candidate = field.numbers > 0 && (holds_items || field.is_known);
