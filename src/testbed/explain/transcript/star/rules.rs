@@ -5,11 +5,12 @@
 //!
 //! The simulated star reads an input as it arrives. A process may take any time, and only its deltas
 //! show how far it has read: it handles its clients' requests roughly in order, and likewise the
-//! deltas that it gets. So a correct port is never accused, however slow it is.
+//! deltas that it gets. So slowness alone never gets a correct port accused.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::events::Delta;
@@ -70,38 +71,44 @@ impl Pace {
                 && it.node.is_some_and(|node| !run.is_down_at(node, it.begun))
         };
         let served = || run.operations.iter().filter(is_served);
+        let slowest_reply = served().filter_map(Operation::duration).max();
 
-        let given: BTreeMap<(usize, i64), Instant> = served()
-            .rev()
-            .filter_map(|it| {
-                Some((
-                    (it.node?, it.request.get("value")?.as_int()?),
-                    it.begun.time,
-                ))
-            })
-            .collect();
+        let mut request_times = BTreeMap::new();
+        for operation in served() {
+            let value = operation.request.get("value").and_then(Json::as_int);
+            if let Some(key) = operation.node.zip(value) {
+                request_times.entry(key).or_insert(operation.begun.time);
+            }
+        }
         let delays = deltas.iter().filter_map(|delta| {
-            Some(delta.sent.time - *given.get(&(delta.src, *delta.values.last()?))?)
+            let requested = request_times.get(&(delta.src, *delta.values.last()?))?;
+            Some(delta.sent.time - *requested)
         });
 
         Pace {
             is_prompt,
             quickest_delta: delays.min().unwrap_or_default(),
-            slowest_reply: served()
-                .filter_map(Operation::duration)
-                .max()
-                .unwrap_or_default(),
+            slowest_reply: slowest_reply.unwrap_or_default(),
         }
     }
 
+    /// How long a thread may hold up a request. The replies are only a sample, so this has a margin.
+    fn max_request_delay(self) -> Duration {
+        2 * self.slowest_reply
+    }
+
     /// How long a thread may hold up this input, as far as the replies show.
-    fn hold_up(self, input: Input) -> Duration {
-        2 * self.slowest_reply * u32::from(input.is_request)
+    fn max_delay(self, input: Input) -> Duration {
+        if input.is_request {
+            self.max_request_delay()
+        } else {
+            Duration::ZERO
+        }
     }
 
     /// How much later an input may arrive than another, and still be handled first.
     fn max_overtaking(self) -> Duration {
-        MIN_OVERTAKING + 2 * self.slowest_reply
+        MIN_OVERTAKING + self.max_request_delay()
     }
 }
 
@@ -271,7 +278,7 @@ impl Link {
         let mut omission = None;
         for index in 0..self.due.len() {
             let Due { claim, input, .. } = self.due[index];
-            let is_overtaken = input.at + self.pace.hold_up(input) < *progress.of(input);
+            let is_overtaken = input.at + self.pace.max_delay(input) < *progress.of(input);
             let deadline = input.at + self.pace.quickest_delta + READ_TIME;
             let is_overdue = is_overtaken || deadline < delta.sent.time;
             if is_overdue && !claim.is_met_by(delta) {
