@@ -155,15 +155,18 @@ const checkDisorder = ({key, operations}, k) => {
   );
 
   canvas.id = `disorder${k}`;
-  const [texts, bars] = ['fillText', 'fillRect'].map(method =>
-    spyOn(canvas.id, method, () => drawDisorder(canvas, operations)),
-  );
-  const labels = texts.splice(-2 * rows.length).map(([text]) => text);
+  const draw = () => drawDisorder(canvas, operations);
+  const bars = spyOn(canvas.id, 'fillRect', draw);
+  const strings = spyOn(canvas.id, 'fillText', draw);
+
+  // The axis is labelled first, and then each row twice.
+  const ticks = strings.slice(0, -2 * rows.length);
+  const labels = strings.slice(ticks.length).map(([label]) => label);
   const wordLabels = (it, row) => [it.who, (row === rows.length - 1 ? '✕ ' : '') + it.did];
   expect('the labels of a disorder', labels, rows.flatMap(wordLabels));
 
-  // The other texts are the axis. A bar is at least four pixels long.
-  const [[t0, x0], [t1, x1]] = texts.map(([text, x]) => [parseFloat(text) * 1e6, x]);
+  // Two ticks give the scale. A bar is at least four pixels long.
+  const [[t0, x0], [t1, x1]] = ticks.map(([label, x]) => [parseFloat(label) * 1e6, x]);
   const x = t => x0 + ((t - t0) * (x1 - x0)) / (t1 - t0);
   for (const [row, {from, to}] of rows.entries()) {
     const [left, , width] = bars[row];
