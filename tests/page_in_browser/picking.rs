@@ -17,8 +17,13 @@ pub fn check_value_selection(page: &mut Page) {
     );
     page.seek("hubcast.time + 290000");
     page.save_full_page("efficient-value");
+    const FILL_IS_SHARE: &str = "/share of all/.test($('legend').textContent)";
+    page.check("the legend has the new fill", &format!("!{FILL_IS_SHARE}"));
     page.press("Escape");
-    page.check("Escape clears the choice", "hubcast.state.item === null");
+    page.check(
+        "Escape clears the choice",
+        &format!("hubcast.state.item === null && {FILL_IS_SHARE}"),
+    );
 }
 
 pub fn check_message_selection(page: &mut Page) {

@@ -71,6 +71,40 @@ pub fn check_presentation_mode(page: &mut Page, name: &str, lanes: usize, from: 
     page.check_console();
 }
 
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_presented_step_shows_what_it_tells() {
+    let page = &mut Page::start();
+    page.open(
+        "steps",
+        "efficient --virtual --bin star --time-limit 2 --rate 30",
+    );
+    page.eval("$('scrub').focus()");
+    page.press(" ");
+    page.check(
+        "a moving slider has no focus",
+        "state.isPlaying && document.activeElement !== $('scrub')",
+    );
+
+    page.press("t");
+    page.check_none(
+        "a batch's leaf has a lane",
+        "nonEmpty(departures.filter(each => each.peers.length === 1)).filter(batch => {
+           seek(batch.end - 1); stepDecision(1); drawPage(0);
+           return decisions[state.decision].text === describeBatch(batch) && !hubcast.lanes.includes(batch.peers[0]);
+         })",
+    );
+    page.check_none(
+        "a trace's step counts the nodes that receive the value in it",
+        "tellStory([...stories.keys()][0]);
+         nonEmpty(sentences.filter(each => each[3])).filter(step => {
+           goToSentence(sentences.indexOf(step)); drawPage(0);
+           return !tree.arrived.some(([node]) => node === messages.dest[step[2]]);
+         })",
+    );
+    page.finish();
+}
+
 /// JavaScript that records the position, size and canvas of all drawn text.
 const TEXT_RECORDER: &str = r"
 window.written = [];

@@ -55,6 +55,9 @@ const drawTree = () => {
   const radius = Math.max(1.5, maxRadius);
   const radiusOf = node => radius * (isHub(node) ? 1.3 : 1);
   const pickedArrivals = state.item === null ? null : (arrivals.get(state.item) ?? []);
+  // A step of a trace is drawn just before its message arrives, but tells of the arrival.
+  const step = sentences[state.sentence];
+  const toldTime = step && shownTimeOf(step) === state.t ? step[0] : state.t;
   tree = {
     c,
     width,
@@ -69,7 +72,7 @@ const drawTree = () => {
     markSize: isTalk ? (radius < 14 ? 5 : 7) : Math.max(2.5, Math.min(5, radius * 0.34)),
     cut: cutAt(state.t),
     // The arrivals of the picked item until now; null if none is picked.
-    arrived: pickedArrivals && pickedArrivals.filter(([, t]) => t <= state.t),
+    arrived: pickedArrivals && pickedArrivals.filter(([, t]) => t <= toldTime),
   };
   treeMarks = [];
   drawEdges();
