@@ -185,7 +185,8 @@ const addButtons = (node, group) => {
 /** @type {() => number[]} The half-extents of the ring. The star's leaves room for its streams. */
 const ringSize = () => {
   if (narrowScreen.matches) return [140, run.nodes > 3 ? 190 : 130];
-  if (isStar()) return run.nodes <= 3 ? [165, 160] : [260, run.nodes === 5 ? 160 : 210];
+  if (isSmallStar()) return [165, 160];
+  if (isStar()) return [240, run.nodes === 4 ? 175 : run.nodes === 5 ? 130 : 210];
   return [310, run.nodes > 7 ? 210 : run.nodes > 4 ? 130 : 105];
 };
 
@@ -214,6 +215,7 @@ const layOut = () => {
       ),
     );
   $('streams').hidden = !isStar() || run.nodes === 1;
+  $('streams').classList.toggle('single', !isSmallStar());
   $('legend').dataset.shows = [
     isStar() ? 'star' : DATA.program,
     run.workload === 'kafka' ? 'log' : 'gossip',
