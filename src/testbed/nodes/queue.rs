@@ -50,6 +50,11 @@ impl<T> Queue<T> {
         self.items.values()
     }
 
+    /// Keeps only the items that match, given their due time.
+    pub fn retain(&mut self, is_match: impl Fn(Instant, &T) -> bool) {
+        self.items.retain(|(due, _), item| is_match(*due, item));
+    }
+
     /// Removes the first item that matches.
     pub fn remove(&mut self, is_match: impl Fn(&T) -> bool) -> Option<T> {
         let (&key, _) = self.items.iter().find(|(_, item)| is_match(item))?;

@@ -148,8 +148,8 @@ const drawStreams = () => {
     $('nostreams'),
     hasStreams()
       ? ''
-      : `No streams are shown from ${seconds(at)} on, ` +
-          `because they follow from the star's rules. ${reason}.`,
+      : `No streams are shown from ${seconds(Math.max(0, at))} on, ` +
+          `because they follow from the star's rules. ${reason}`,
   );
   const leaves = hasStreams() ? findShownLeaves() : [];
   $('rows').replaceChildren(...leaves.flatMap(leaf => [drawStream(0, leaf), drawStream(leaf, 0)]));

@@ -1,0 +1,125 @@
+//! Checks that the playground is true of real processes, against what the server has recorded.
+
+use std::fs;
+
+use crate::page::{DIR, LAPTOP, Page};
+use crate::play::{close_session, open_session, write_node};
+use crate::processes::{Server, quote};
+
+const PORT: &str = include_str!("../../src/star.py");
+
+/// Plays a story on a program with this source.
+fn play(page: &mut Page, source: &str, story: &str) -> Server {
+    let (node, path) = (write_node("port.py", source), format!("{DIR}/port.story"));
+    fs::write(&path, story).unwrap();
+    open_session(page, &format!("{} --bin {node}", quote(path)))
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_click_during_a_replay_replaces_the_later_steps() {
+    let page = &mut Page::start();
+    let story = "nodes 3\nlatency 400\n0 broadcast n1 11\n6000 say Later.\n6000 kill n2\n";
+    let session = play(page, PORT, story);
+    page.eval("until(() => run.messages.length).then(() => toggleNode(2))");
+    page.check(
+        "the story has the kill when it happened",
+        "until(() => run.outages.length).then(() => story.steps.length === 2 && Math.abs(story.steps[1].at - run.outages[0].t) < 2 || story.text)",
+    );
+    page.check(
+        "the nodes go through no later step",
+        "toggleNode(2).then(() => until(() => liveNow() > 6500)).then(() => run.outages.length === 2 && !run.sentences.some(isSay))",
+    );
+    close_session(page, session);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_servers_story_counts_over_a_tabs() {
+    let page = &mut Page::start();
+    let session = play(page, PORT, "nodes 3\nlatency 400\n");
+    page.check(
+        "a step from another tab appears, and its value is not used again",
+        r"post('step', 'now broadcast n1 11\nnodes 2').then(() => until(() => editor.value.includes('n1 11')))
+            .then(() => giveValue(2)).then(() => /^nodes 3.*n1 11.*n2 12/s.test(editor.value) || editor.value)",
+    );
+    for action in ["giveValue(0)", "(goTo(1), giveValue(0))"] {
+        page.check(
+            &format!("{action} adds no step that was only typed"),
+            &format!("editor.value = '0 cut n2\\n'; {action}.then(() => /n1 11/.test(story.text) && !/cut/.test(story.text) || story.text)"),
+        );
+    }
+    close_session(page, session);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_value_counts_from_the_first_message_that_brought_it() {
+    let page = &mut Page::start();
+    // Wherever the polls fall, some of them see two values, or a value and its copy.
+    let steps = [0, 70, 140, 210].map(|at| {
+        let value = 11 + at;
+        format!("{at} duplicate n1 n0 after 50\n{at} broadcast n1 {value}\n")
+    });
+    let story = format!("nodes 2\nlatency 400\n{}", steps.concat());
+    let session = play(page, PORT, &story);
+    page.check_none(
+        "each time in the table is that of the recording",
+        r"until(() => all('#values td.has').length === 8).then(() => nonEmpty(run.requests).flatMap((request, row) => {
+            const took = Math.round(Math.min(...run.messages.filter(each => each.payload.includes(request.value)).map(each => each.end)) - request.t);
+            const shown = all('#values button')[row].textContent;
+            const poll = run.lines.find(each => each.node === 0 && each.values?.includes(request.value));
+            return shown === `all, ${took} ms` || timeOf(poll) - request.t - took > POLL_LAG ? [] : [[shown, took]];
+          }))",
+    );
+    close_session(page, session);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn each_rerun_says_that_the_program_is_missing() {
+    let page = &mut Page::start();
+    let session = play(page, "#!/bin/sh\nread line\nexit 3\n", "nodes 2\n");
+    page.eval("until(() => hasEnded).then(() => window.crash = $('error').textContent)");
+    fs::remove_file(format!("{DIR}/port.py")).unwrap();
+    for run in [2, 3] {
+        page.click("again");
+        page.check(
+            "Rerun shows a new error, with the program's name",
+            &format!(
+                "until(() => bookmark.run === {run} && hasEnded).then(() => $('error').textContent)
+                   .then(text => text !== crash && text.includes('port.py') || text)"
+            ),
+        );
+    }
+    close_session(page, session);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_slow_port_keeps_its_streams_beside_a_legible_graph() {
+    let page = &mut Page::start();
+    page.resize(LAPTOP);
+    let slow = PORT.replace("yield lines", "yield lines; select([], [], [], 0.5)");
+    let steps = "0 broadcast n1 11\n700 broadcast n2 12\n1400 broadcast n1 13\n";
+    let session = play(page, &slow, &format!("nodes 5\nlatency 400\n{steps}"));
+    page.check(
+        "the hub's stream ends up acknowledged, and no difference is named",
+        "until(() => run.streams?.contradiction || findLink(0, 3).acked === 3).then(() => run.streams.contradiction ?? true)",
+    );
+    page.check(
+        "a kill empties the hub's stream, although no message follows",
+        "until(isQuiet).then(() => toggleNode(0)).then(() => until(() => isDown(0) && findLink(0, 3).length === 0))",
+    );
+    page.check(
+        "values and buttons are 11 px high, and the streams are in view",
+        "const sizes = nonEmpty(all('#svg .has, .tool text')).map(each => parseFloat(getComputedStyle(each).fontSize) * each.getScreenCTM().a);
+         Math.min(...sizes) >= 11 && all('.stream').length === 2 && $('streams').scrollHeight <= $('streams').clientHeight || sizes",
+    );
+    close_session(page, session);
+    page.finish();
+}
