@@ -28,7 +28,7 @@ fn a_click_during_a_replay_replaces_the_later_steps() {
     );
     page.check(
         "the nodes go through no later step",
-        "toggleNode(2).then(() => until(() => liveNow() > 6500)).then(() => run.outages.length === 2 && !run.sentences.some(isSay))",
+        "until(() => isDown(2)).then(() => toggleNode(2)).then(() => until(() => liveNow() > 6500)).then(() => run.outages.length === 2 && !run.sentences.some(isSay))",
     );
     close_session(page, session);
     page.finish();

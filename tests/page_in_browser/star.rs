@@ -122,7 +122,7 @@ fn the_report_knows_the_star() {
     page.open_failed("star-crash", run);
     page.check(
         "a star whose nodes restart empty is filled by its reads",
-        "/in its last read/.test($('legend').textContent) || $('legend').textContent",
+        "clearPicks(); drawn().then(() => /in its last read/.test($('legend').textContent) || $('legend').textContent)",
     );
     page.check_none("nothing is said of the full node", FULL_NODE_TERMS);
     page.check_console();

@@ -83,24 +83,31 @@ fn a_presented_step_shows_what_it_tells() {
     page.press(" ");
     page.check(
         "a moving slider has no focus",
-        "state.isPlaying && document.activeElement !== $('scrub')",
+        "hubcast.state.isPlaying && document.activeElement !== $('scrub')",
     );
 
     page.press("t");
     page.check_none(
         "a batch's leaf has a lane",
-        "nonEmpty(departures.filter(each => each.peers.length === 1)).filter(batch => {
-           seek(batch.end - 1); stepDecision(1); drawPage(0);
-           return decisions[state.decision].text === describeBatch(batch) && !hubcast.lanes.includes(batch.peers[0]);
-         })",
+        r"(async () => {
+            const steps = [];
+            for (let step = 0; step < 20; step++) {
+              $('next').click(); await drawn();
+              steps.push([$('captiontext').textContent.match(/batch for n(\d+):/)?.[1], hubcast.lanes]);
+            }
+            return nonEmpty(steps.filter(([leaf]) => leaf)).filter(([leaf, lanes]) => !lanes.includes(+leaf));
+          })()",
     );
-    page.check_none(
-        "a trace's step counts the nodes that receive the value in it",
-        "tellStory([...stories.keys()][0]);
-         nonEmpty(sentences.filter(each => each[3])).filter(step => {
-           goToSentence(sentences.indexOf(step)); drawPage(0);
-           return !tree.arrived.some(([node]) => node === messages.dest[step[2]]);
-         })",
+
+    page.open_failed("told", "crash --virtual --seed 1 --node-count 5 --bin star");
+    page.eval(TEXT_RECORDER);
+    page.check(
+        "a trace's first arrival counts its node at once",
+        "(async () => {
+           do { written.length = 0; $('next').click(); await drawn(); } while (!hubcast.sentence[3]);
+           const count = written.findLast(each => /has reached/.test(each.text)).text;
+           return /reached 2 of/.test(count) || [count, hubcast.sentence];
+         })()",
     );
     page.finish();
 }

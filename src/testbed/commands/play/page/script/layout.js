@@ -186,7 +186,7 @@ const addButtons = (node, group) => {
 const ringSize = () => {
   if (narrowScreen.matches) return [140, run.nodes > 3 ? 190 : 130];
   if (isSmallStar()) return [165, 160];
-  if (isStar()) return [250, run.nodes === 4 ? 175 : run.nodes === 5 ? 132 : 210];
+  if (isStar()) return [250, run.nodes === 4 ? 195 : run.nodes === 5 ? 132 : 210];
   return [310, run.nodes > 7 ? 210 : run.nodes > 4 ? 130 : 105];
 };
 
