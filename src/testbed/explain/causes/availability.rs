@@ -187,7 +187,7 @@ fn find_partition_at_start(run: &Recorded<'_>, operation: &Operation<'_>) -> Opt
     let begun = operation.begun.time;
     run.partitions
         .iter()
-        .position(|each| each.start <= begun && each.end.is_none_or(|end| begun <= end))
+        .position(|each| each.start.time <= begun && each.end.is_none_or(|end| begun <= end))
 }
 
 /// Whether a partition was in place at any time during an operation.
@@ -195,7 +195,7 @@ fn overlaps_partition(run: &Recorded<'_>, operation: &Operation<'_>) -> bool {
     let (begun, ended) = (operation.begun, operation.ended.unwrap_or(operation.begun));
     run.partitions
         .iter()
-        .any(|each| each.start <= ended.time && each.end.is_none_or(|end| begun.time <= end))
+        .any(|each| each.start.time <= ended.time && each.end.is_none_or(|end| begun.time <= end))
 }
 
 /// Says how these failed operations relate to partitions: ", all sent during the partition from
@@ -210,7 +210,7 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
         .iter()
         .filter_map(|operation| find_partition_at_start(run, operation))
         .collect();
-    let Some(first) = during.iter().min().map(|index| run.partitions[*index]) else {
+    let Some(first) = during.iter().min().map(|index| &run.partitions[*index]) else {
         return ", none sent during a partition".into();
     };
 
@@ -232,7 +232,7 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
         1 => "the partition".into(),
         count => format!("{count} partitions, the first"),
     };
-    let start = seconds(first.start);
+    let start = seconds(first.start.time);
     let end = first.end.map_or("the end".into(), seconds);
     format!(", {share} sent during {which} from {start} to {end}")
 }

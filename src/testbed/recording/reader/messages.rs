@@ -194,8 +194,9 @@ impl<'a> Recorded<'a> {
     fn add_incident(&mut self, now: Mark, event: RunEvent<'_, &Json<'_>>) {
         match event {
             // Faults.
-            RunEvent::Cut { .. } => self.partitions.push(Partition {
-                start: now.time,
+            RunEvent::Cut { directions, .. } => self.partitions.push(Partition {
+                start: now,
+                links: directions,
                 end: None,
             }),
             RunEvent::Heal => {

@@ -143,11 +143,28 @@ pub enum Completion {
     Unknown,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Partition {
-    pub start: Instant,
+    pub start: Mark,
     /// `None` if it lasted until the end.
     pub end: Option<Instant>,
+    /// The directed links that were cut.
+    pub links: Vec<(usize, usize)>,
+}
+
+impl Recorded<'_> {
+    /// When the partition began that dropped `message` `at` that point, and when it healed. A story
+    /// that changes its cuts records a new partition, so this spans all that keep the link cut.
+    pub fn find_cut(&self, message: &Message<'_>, at: Mark) -> Option<(Instant, Option<Instant>)> {
+        let cuts_link =
+            |it: &Partition| message.link().is_some_and(|link| it.links.contains(&link));
+        let goes_on = |one: &Partition, next: &Partition| {
+            one.end == Some(next.start.time) && cuts_link(one) && cuts_link(next)
+        };
+        let mut periods = self.partitions.chunk_by(goes_on);
+        let period = periods.rfind(|period| period[0].start <= at)?;
+        Some((period[0].start.time, period.last()?.end))
+    }
 }
 
 /// A period when a node was not running.

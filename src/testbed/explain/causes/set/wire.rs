@@ -220,7 +220,7 @@ impl Spread<'_> {
         let timing = passage.timing;
         let named = timing.describe(&format!("{from}'s {body} to {to}"));
         if let Some((at, why)) = passage.dropped() {
-            let reason = self.explain_drop(message.dest, at, why).reason();
+            let reason = self.explain_drop(message, at, why).reason();
             let words = format!("{reason} {named}");
             return Some(row(at.time, LaneMark::Dropped, words).with_message(src, index));
         }

@@ -15,10 +15,10 @@ use super::{Exchanges, Focus, body, count_kinds, key_of};
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::{Sentence, Topic};
 use crate::recording::reader::{
-    self, Completion, Message, Operation, Outage, Partition, Party, Passage, Recorded,
+    self, Completion, Message, Operation, Outage, Party, Passage, Recorded,
 };
 use crate::support::words::{plural, seconds};
-use crate::world::network::{MessageFault, Timing};
+use crate::world::network::{DropReason, MessageFault, Timing};
 
 /// A message that takes longer than this is marked with its arrival time.
 const SLOW_DELIVERY: Duration = Duration::from_millis(3);
@@ -251,16 +251,14 @@ pub fn describe_faults(
         }
     }
 
-    let drops: Vec<_> = messages()
-        .flat_map(Message::passages)
-        .filter_map(Passage::dropped)
-        .collect();
-    for &Partition { start, end } in &run.partitions {
-        let is_during = |at: Instant| start <= at && end.is_none_or(|end| at <= end);
-        if drops.iter().any(|(at, _)| is_during(at.time)) {
-            rows.push(Sentence::fault(start, &[], "a partition begins"));
-            rows.extend(end.map(|end| Sentence::fault(end, &[], "the partition heals")));
-        }
+    let cuts = messages().flat_map(|message| {
+        let drops = message.passages().iter().filter_map(Passage::dropped);
+        let blocked = drops.filter(|(_, reason)| *reason == DropReason::Partition);
+        blocked.filter_map(|(at, _)| run.find_cut(message, at))
+    });
+    for (start, end) in BTreeSet::from_iter(cuts) {
+        rows.push(Sentence::fault(start, &[], "a partition begins"));
+        rows.extend(end.map(|end| Sentence::fault(end, &[], "the partition heals")));
     }
 
     rows.retain(|row| row.at <= *period.end());
