@@ -58,6 +58,36 @@ fn a_wrong_sum_is_shown_with_the_first_bad_update() {
 }
 
 #[test]
+fn the_cas_that_was_given_up_is_shown_even_if_the_node_replied_first() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    let cas = |from, to| format!(r#""type":"cas","key":"sum","from":{from},"to":{to}"#);
+    let (ok, error) = (r#""type":"cas_ok""#, r#""type":"error","code":22"#);
+    for (at, delta) in [(10, 20), (300, 4000)] {
+        let add = format!(r#""op":"add","delta":{delta}"#);
+        sample.add_op([at, at + 9], (0, "n0"), &add, "");
+    }
+    sample.call_service(11, "n0", "seq-kv", &cas(7, 27), error);
+    sample.call_service(100, "n0", "seq-kv", &cas(0, 20), ok);
+    for at in [400, 500] {
+        sample.call_service(at, "n0", "seq-kv", &cas(0, 4000), error);
+    }
+
+    // A stale reply with the current number changes nothing.
+    sample.add_op([900, 910], (0, "n0"), READ, r#""value":20"#);
+    let read = r#""type":"read","key":"sum""#;
+    sample.call_service(901, "n0", "seq-kv", read, r#""type":"read_ok","value":20"#);
+    let files = sample.into_files();
+    let mut run = files.parse();
+    for message in &mut run.messages {
+        message.is_stale = message.kind() == "read_ok";
+    }
+
+    let explanation = crate::explain::causes::explain(&run, None).unwrap();
+    assert_shows(&explanation, &["to=4000", "read_ok value=20"]);
+    explanation.text(&run).assert_lacks("seq-kv may");
+}
+
+#[test]
 fn a_wrong_read_is_named_once_and_not_before_other_messages() {
     let mut sample = Sample::new(&["n0", "n1"]);
     sample.add_op([10, 19], (1, "n1"), r#""op":"add","delta":2"#, "");
