@@ -97,3 +97,66 @@ fn every_node_with_a_timeout_is_named() {
     let (_, warnings) = screen.split_once("warning:").unwrap();
     warnings.assert_contains_all(&["n0", "n1"]);
 }
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn only_a_body_that_stops_maelstrom_is_said_to() {
+    for (body, stops) in [("null", false), ("[]", false), ("7", true)] {
+        let cases = format!(r#"*) echo '{{"src":"n0","dest":"c0","body":{body}}}'; continue ;;"#);
+        let test = "test -w echo --node-count 1 --time-limit 0.1";
+        for (args, is_aborted) in [(test, false), ("challenges 1", true)] {
+            let screen = run_node(1, "odd-body", &cases, args);
+            assert_eq!(screen.contains("stop reading"), stops, "{screen}");
+            assert_eq!(screen.contains("aborted"), is_aborted, "{screen}");
+        }
+    }
+}
+
+#[test]
+fn a_story_has_the_same_warnings_on_the_screen_and_in_its_results() {
+    let dir = empty_dir("story-warnings");
+    let port = include_str!("../../src/lesson/stories/port.story");
+    run_command(0, trace_story(&dir, port, "--bin star"));
+    read("story-warnings/target/runs/trace/results.json").assert_lacks("retransmitting");
+
+    let survives = r#"*) printf "thread 'a' panicked at a.rs:3:5:\noops\n" >&2
+        body='"type":"read_ok","value":0' ;;"#;
+    write_script(&dir.join("node"), &shell_node(survives));
+    let story = "workload g-counter\nnodes 1\n0 read n0\n100 end\n";
+    let screen = run_command(0, trace_story(&dir, story, "--bin ./node")).stdout;
+    screen.assert_contains("warning: n0 logged");
+    read("story-warnings/target/runs/trace/results.json").assert_contains("n0 logged");
+}
+
+#[test]
+fn trace_suggests_no_run_that_it_cannot_trace() {
+    let dir = empty_dir("untraceable");
+    write_script(&dir.join("node"), &shell_node("*) exit 1 ;;"));
+    run_command(1, testbed(&dir, "test -w broadcast --bin ./node"));
+    let screen = run_command(0, testbed(&dir, "trace")).stdout;
+    screen.assert_lacks("your latest run");
+}
+
+#[test]
+fn a_few_cas_requests_may_all_fail_by_chance() {
+    let test = |seed| format!("test -w lin-kv --virtual --time-limit 5 --seed {seed}");
+    let screens = (1..20).map(|seed| output(testbed(&empty_dir("few-cas"), &test(seed))));
+    let mut failures = screens.map(|it| it.stdout.unwrapped());
+    let failure = failures.find(|it| it.contains("no cas succeeded"));
+    failure.unwrap().assert_contains("raise --time-limit");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn an_init_ok_to_a_peer_is_mentioned_even_without_in_reply_to() {
+    let node =
+        r#"read -r line; echo '{"src":"n0","dest":"n0","body":{"type":"init_ok"}}'; cat >&2"#;
+    let args = format!(
+        "test -w echo --node-count 1 --bin {}",
+        write_node("peer-ok", node)
+    );
+    run(1, "peer-ok", &args)
+        .printed()
+        .unwrapped()
+        .assert_contains("sent its init_ok to n0");
+}

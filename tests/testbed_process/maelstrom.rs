@@ -65,6 +65,14 @@ fn reports_a_crashed_or_missing_maelstrom() {
 }
 
 #[test]
+fn a_crash_of_the_checker_is_quoted() {
+    let script = r#"mkdir -p store/latest
+        echo '{:valid? :unknown, :error {:trace [[a b "A.java" 1]], :cause "no writer"}}' > store/latest/results.edn"#;
+    let stderr = run_on_stub(1, "checker-crash", "efficient", script).stderr;
+    stderr.assert_contains("checker crashed: no writer");
+}
+
+#[test]
 fn names_the_request_whose_timeout_ended_the_run() {
     let timeout = "Client read timeout\n\tat maelstrom.client$rpc_BANG_.invoke(client.clj:140)";
     for (exception, expected) in [
