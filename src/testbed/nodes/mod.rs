@@ -3,7 +3,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`processes`] | any program as a node; [`stalls`] detects CPU starvation |
-//! | [`group`], [`signals`] | stop a node with its children, also when the testbed gets a signal |
+//! | [`group`], [`signals`], [`guard`] | stop a node with its children, also when the testbed gets a signal |
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`built_in`], [`sans_io`] | `flood` and the star in virtual time |
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
@@ -25,6 +25,7 @@ pub mod diagnosis;
 pub mod disk;
 pub mod file_limit;
 pub mod group;
+mod guard;
 pub mod intake;
 pub mod memory_limit;
 mod node_log;
@@ -34,7 +35,7 @@ pub mod processes;
 mod procfs;
 pub mod program;
 pub mod queue;
-mod rlimit;
+pub mod rlimit;
 pub mod sans_io;
 pub mod signals;
 pub mod simulation;
