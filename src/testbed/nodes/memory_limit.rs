@@ -16,6 +16,14 @@ pub fn describe() -> Option<String> {
     limit_kib().map(|kib| format!("memory is limited by ulimit -v {kib}, which may be too low"))
 }
 
+/// Whether this output has an error that the limit can cause.
+pub fn is_symptom(output: &str) -> bool {
+    let memory = ["memoryerror", "out of memory", "allocat", "map segment"];
+    let threads = ["new thread", "spawn thread"];
+    let output = output.to_lowercase();
+    memory.iter().chain(&threads).any(|it| output.contains(it))
+}
+
 /// [`describe`] as a sentence suffix. Empty if there is no limit.
 pub fn hint() -> String {
     describe().map_or(String::new(), |clause| format!("; {clause}"))

@@ -15,6 +15,8 @@ unsafe extern "C" {
 pub enum Resource {
     /// RLIMIT_AS, in bytes.
     AddressSpace,
+    /// RLIMIT_FSIZE, in bytes.
+    FileSize,
     /// RLIMIT_NOFILE.
     OpenFiles,
 }
@@ -56,6 +58,7 @@ impl Resource {
         match (self, cfg!(target_os = "linux")) {
             (Resource::AddressSpace, true) => 9,
             (Resource::AddressSpace, false) => 5,
+            (Resource::FileSize, _) => 1,
             (Resource::OpenFiles, true) => 7,
             (Resource::OpenFiles, false) => 8,
         }

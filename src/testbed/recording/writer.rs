@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::event::{NodeChange, RunEvent, Stage};
 use super::shown::ReadEncoder;
 use super::{HISTORY, MESSAGES};
+use crate::nodes::rlimit::Resource;
 use crate::support::failure::{Failure, with_path};
 use hubcast::json::{self, Object};
 use hubcast::time::Instant;
@@ -24,7 +25,13 @@ pub fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::cannot_write(with_path(path)(error))
 }
 
-/// A line-based file capped at [`MAX_FILE`].
+/// [`MAX_FILE`], or less under `ulimit -f`, with room for the marker.
+fn max_file_size() -> u64 {
+    let limit = Resource::FileSize.limits().map_or(u64::MAX, |it| it.soft);
+    MAX_FILE.min(limit.saturating_sub(64))
+}
+
+/// A line-based file capped at [`max_file_size`].
 #[derive(Debug)]
 struct LineFile {
     out: BufWriter<File>,
@@ -36,7 +43,7 @@ impl LineFile {
     fn create(path: &Path) -> io::Result<LineFile> {
         Ok(LineFile {
             out: BufWriter::new(File::create(path)?),
-            remaining: Some(MAX_FILE),
+            remaining: Some(max_file_size()),
         })
     }
 
@@ -220,7 +227,7 @@ impl Recording {
         result
     }
 
-    /// Whether a file has reached [`MAX_FILE`].
+    /// Whether a file has reached [`max_file_size`].
     pub fn is_truncated(&self) -> bool {
         self.messages.remaining.is_none() || self.history.remaining.is_none()
     }

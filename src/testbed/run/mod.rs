@@ -51,8 +51,8 @@ pub fn run(
     let (mut result, recording) = engine.run()?;
     if recording.is_truncated() {
         result.verdict.warnings.push(format!(
-            "the recording reached its limit of {} GiB per file, so the report and trace lack the \
-             end of the run; the verdict covers all of it",
+            "the recording reached its limit of {} GiB per file, or ulimit -f, so the report and \
+             trace lack the end of the run; the verdict covers all of it",
             MAX_FILE >> 30
         ));
     }
