@@ -13,6 +13,7 @@ mod broken_stars;
 mod explanations;
 mod facts;
 mod faulty_nodes;
+mod grading;
 mod index;
 mod input;
 mod interruptions;

@@ -1,0 +1,102 @@
+//! What a teacher's script relies on: no stray nodes, and no blame for the teacher's own limits.
+
+use std::os::unix::fs::PermissionsExt;
+use std::thread;
+use std::time::Duration;
+
+use crate::*;
+
+const ECHO: &str = "test -w echo --node-count 1 --time-limit 1";
+
+#[test]
+fn a_killed_testbed_leaves_no_child_of_a_node_that_has_signalled_its_group() {
+    let dir = empty_dir("killed");
+    let pids = dir.join("pids");
+    let script = format!(
+        "trap '' HUP TERM; kill 0; read -r init; kill 0; sleep 600 & echo $$ $! >{}; wait",
+        quote(&pids)
+    );
+    let args = format!("{ECHO} --bin {}", write_node("killed", &script));
+    let mut child = spawn_with_pipes(testbed(&dir, &args));
+
+    let read_pids = || fs::read_to_string(&pids).unwrap_or_default();
+    wait_until(|| read_pids().ends_with('\n'));
+    send_signal("-KILL", child.id());
+    child.wait().unwrap();
+    read_pids().split_whitespace().for_each(wait_for_exit);
+}
+
+#[test]
+fn a_chatty_node_gets_a_verdict_under_a_limit_on_file_size() {
+    let line = "x".repeat(999);
+    let chat = format!(r#"{{"src":"n0","dest":"n0","body":{{"type":"chat","text":"{line}"}}}}"#);
+    let logs = format!("yes {line} | head -n 3000 >&2");
+    let sends = format!("yes '{chat}' | head -n 300");
+    for (chatter, limit) in [(logs, "-f 2000"), (sends, "-f 500")] {
+        let cases = format!(
+            r#"*'"chat"'*) continue ;; *) [ "$is_done" ] || {chatter}; is_done=1
+            body='"type":"generate_ok","id":'$id ;;"#
+        );
+        let node = write_node("chatty", &shell_node(&cases));
+        let args = format!("test -w unique-ids --node-count 1 --time-limit 1 --bin {node}");
+        let command = testbed_with_ulimit(&empty_dir("file-size"), limit, &args);
+        run_command(0, command).stdout.assert_contains("\nPASS");
+    }
+}
+
+#[test]
+fn only_a_node_that_has_read_nothing_is_told_of_its_stdin() {
+    for (script, is_told) in [("cat & wait", true), ("exit 3", false)] {
+        let args = format!("{ECHO} --bin {}", write_node("unread", script));
+        let screen = run(1, "unread", &args).printed();
+        assert_eq!(screen.contains("stdin"), is_told, "{screen}");
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_memory_limit_is_named_only_if_the_crash_may_be_its_fault() {
+    for (error, is_named) in [("KeyError: 1", false), ("MemoryError", true)] {
+        let trace =
+            format!(r#"Traceback (most recent call last):\n  File "a.py", line 1\n{error}\n"#);
+        let node = write_node("memory-hint", &format!("printf '{trace}' >&2; exit 1"));
+        let args = format!("{ECHO} --bin {node}");
+        let command = testbed_with_ulimit(&empty_dir("memory-hint"), "-v 4000000", &args);
+        let screen = run_command(1, command).printed();
+        assert_eq!(screen.contains("ulimit -v"), is_named, "{screen}");
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_pager_that_blocks_the_net_log_fails_no_correct_node() {
+    let args = "efficient --bin star --node-count 5 --time-limit 6 --quiet 1 --log-net-send";
+    let child = spawn_with_pipes(testbed(&empty_dir("net-pager"), args));
+    thread::sleep(Duration::from_secs(8));
+    wait(child).stdout.assert_lacks("FAIL");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_manuals_script_grades_a_class_and_repeats_no_old_grade() {
+    let manual = include_str!("../../src/docs/results.md");
+    let (_, section) = manual.split_once("## Grading a class").unwrap();
+    let script = section.split("```").nth(1).unwrap().strip_prefix("sh");
+
+    let dir = empty_dir("class");
+    let star = format!("exec {}", quote(env!("CARGO_BIN_EXE_star")));
+    let node = |name| dir.join("submissions").join(name).join("node");
+    for (name, text) in [("a b", star.as_str()), ("c", "exit 1")] {
+        fs::create_dir_all(node(name).parent().unwrap()).unwrap();
+        write_script(&node(name), text);
+    }
+
+    let grade = || {
+        let script = format!(r#"PATH="${{0%/*}}:$PATH"{}"#, script.unwrap());
+        let mut command = shell(&script, env!("CARGO_BIN_EXE_hubcast"));
+        run_command(0, command.current_dir(&dir)).stdout
+    };
+    grade().assert_contains_all(&["PASS: ./submissions/a b/", "FAIL: ./submissions/c/"]);
+    fs::set_permissions(node("a b"), fs::Permissions::from_mode(0o644)).unwrap();
+    grade().assert_contains("NO VERDICT: ./submissions/a b/");
+}
