@@ -74,7 +74,9 @@ impl Frame {
     fn new(path: &str, line: &str) -> Frame {
         let is_installed = LIBRARY_DIRS.split(' ').any(|dir| path.contains(dir));
         let is_libc = [".c", ".h", ".S"].iter().any(|end| path.ends_with(end));
-        if is_installed || is_libc || starts_with_any(path, BUILT_INS) {
+        // Bun's own frames have only a line and a column.
+        let is_built_in = starts_with_any(path, BUILT_INS) || path.parse::<u32>().is_ok();
+        if is_installed || is_libc || is_built_in {
             return Frame::Library;
         }
 
