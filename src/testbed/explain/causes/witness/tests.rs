@@ -66,6 +66,8 @@ fn the_cas_that_was_given_up_is_shown_even_if_the_node_replied_first() {
         let add = format!(r#""op":"add","delta":{delta}"#);
         sample.add_op([at, at + 9], (0, "n0"), &add, "");
     }
+    let create = r#""type":"cas","key":"sum","from":null,"to":0"#;
+    sample.call_service(5, "n1", "seq-kv", create, error);
     sample.call_service(11, "n0", "seq-kv", &cas(7, 27), error);
     sample.call_service(100, "n0", "seq-kv", &cas(0, 20), ok);
     for at in [400, 500] {
