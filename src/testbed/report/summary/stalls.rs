@@ -30,8 +30,9 @@ impl ExplainedRun {
             .stall_effect()
             .noticeable_time(time_limit)?
             .as_secs_f64();
+        let subject = self.name_stalled();
         Some(format!(
-            "the machine stalled for {seconds:.1} s in all, so the figures may be too high"
+            "{subject} stalled for {seconds:.1} s in all, so the figures may be too high"
         ))
     }
 
@@ -125,6 +126,15 @@ impl ExplainedRun {
             .then(|| cpu.describe(&self.options.node_ids()))
     }
 
+    /// What can have stalled. The testbed waits for whoever reads its log of messages.
+    fn name_stalled(&self) -> &'static str {
+        if self.options.output.log_net_send || self.options.output.log_net_recv {
+            "the machine or the log's reader"
+        } else {
+            "the machine"
+        }
+    }
+
     /// Describes the number of stalls and the worst one; `None` if there were none.
     fn describe_stalls(&self) -> Option<String> {
         let stalls = &self.counts.stalls;
@@ -134,7 +144,8 @@ impl ExplainedRun {
             None => "testbed".into(),
         };
         Some(format!(
-            "the machine stalled {} (worst: {name}, {} ms at {:.1} s)",
+            "{} stalled {} (worst: {name}, {} ms at {:.1} s)",
+            self.name_stalled(),
             plural(stalls.len(), "time"),
             worst.time.as_millis(),
             worst.end.as_secs_f64(),
