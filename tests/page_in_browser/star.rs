@@ -120,9 +120,10 @@ fn the_report_knows_the_star() {
 
     let run = "crash --virtual --seed 1 --node-count 5 --bin star";
     page.open_failed("star-crash", run);
+    page.press("Escape");
     page.check(
         "a star whose nodes restart empty is filled by its reads",
-        "clearPicks(); drawn().then(() => /in its last read/.test($('legend').textContent) || $('legend').textContent)",
+        "/in its last read/.test($('legend').textContent) || $('legend').textContent",
     );
     page.check_none("nothing is said of the full node", FULL_NODE_TERMS);
     page.check_console();

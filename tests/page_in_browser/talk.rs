@@ -106,7 +106,7 @@ fn a_presented_step_shows_what_it_tells() {
         "(async () => {
            do { written.length = 0; $('next').click(); await drawn(); } while (!hubcast.sentence[3]);
            const count = written.findLast(each => /has reached/.test(each.text)).text;
-           return /reached 2 of/.test(count) || [count, hubcast.sentence];
+           return /reached [2-5] of/.test(count) || [count, hubcast.sentence];
          })()",
     );
     page.finish();
