@@ -77,7 +77,7 @@ fn a_presented_step_shows_what_it_tells() {
     let page = &mut Page::start();
     page.open(
         "steps",
-        "efficient --virtual --bin star --time-limit 2 --rate 30",
+        "efficient --virtual --bin star --time-limit 4 --rate 30 --seed 5",
     );
     page.eval("$('scrub').focus()");
     page.press(" ");
@@ -91,7 +91,7 @@ fn a_presented_step_shows_what_it_tells() {
         "a batch's leaf has a lane",
         r"(async () => {
             const steps = [];
-            for (let step = 0; step < 20; step++) {
+            for (let step = 0; step < 25; step++) {
               $('next').click(); await drawn();
               steps.push([$('captiontext').textContent.match(/batch for n(\d+):/)?.[1], hubcast.lanes]);
             }
