@@ -103,7 +103,7 @@ fn every_node_with_a_timeout_is_named() {
 fn only_a_body_that_stops_maelstrom_is_said_to() {
     for (body, stops) in [("null", false), ("[]", false), ("7", true)] {
         let cases = format!(r#"*) echo '{{"src":"n0","dest":"c0","body":{body}}}'; continue ;;"#);
-        let test = "test -w echo --node-count 1 --time-limit 0.1";
+        let test = "test -w echo --node-count 1 --time-limit 1";
         for (args, is_aborted) in [(test, false), ("challenges 1", true)] {
             let screen = run_node(1, "odd-body", &cases, args);
             assert_eq!(screen.contains("stop reading"), stops, "{screen}");
