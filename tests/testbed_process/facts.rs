@@ -147,6 +147,17 @@ fn a_few_cas_requests_may_all_fail_by_chance() {
 }
 
 #[test]
+fn an_unsupported_cas_is_not_put_down_to_chance() {
+    let cases = r#"*'"cas"'*) body='"type":"error","code":10' ;;
+        *'"write"'*) body='"type":"write_ok"' ;;
+        *) body='"type":"error","code":20' ;;"#;
+    let args = "test -w lin-kv --node-count 1 --concurrency 2 --rate 10 --time-limit 3";
+    let screen = run_node(1, "unsupported-cas", cases, args);
+    screen.assert_contains("no cas succeeded");
+    screen.assert_lacks("by chance");
+}
+
+#[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn an_init_ok_to_a_peer_is_mentioned_even_without_in_reply_to() {
     let node =
