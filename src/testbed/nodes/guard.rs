@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 use std::ffi::c_int;
 use std::io::{self, PipeReader, PipeWriter};
+use std::ops::RangeInclusive;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
@@ -17,6 +18,9 @@ unsafe extern "C" {
     fn signal(number: c_int, handler: usize) -> usize;
     safe fn setpgid(process: c_int, group: c_int) -> c_int;
 }
+
+/// The signals that every Unix has. Ignoring SIGKILL or SIGSTOP fails, and does no harm.
+const SIGNALS: RangeInclusive<c_int> = 1..=31;
 
 /// SIG_IGN.
 const IGNORED: usize = 1;
@@ -48,7 +52,7 @@ impl Guard {
 
         // A node may signal its own group at any time, so `trap` would come too late.
         let join_group = move || {
-            for number in 1..32 {
+            for number in SIGNALS {
                 // SAFETY: ignoring a signal installs no handler.
                 unsafe { signal(number, IGNORED) };
             }

@@ -25,10 +25,13 @@ pub fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::cannot_write(with_path(path)(error))
 }
 
-/// [`MAX_FILE`], or less under `ulimit -f`, with room for the marker.
+/// Enough bytes for the marker that ends a truncated file, with any time in it.
+const MARKER_ROOM: u64 = 64;
+
+/// [`MAX_FILE`], or less under `ulimit -f`.
 fn max_file_size() -> u64 {
     let limit = Resource::FileSize.limits().map_or(u64::MAX, |it| it.soft);
-    MAX_FILE.min(limit.saturating_sub(64))
+    MAX_FILE.min(limit.saturating_sub(MARKER_ROOM))
 }
 
 /// A line-based file capped at [`max_file_size`].
