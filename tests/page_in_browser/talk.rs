@@ -88,14 +88,18 @@ fn a_presented_step_shows_what_it_tells() {
 
     page.press("t");
     page.check_none(
-        "a batch's leaf has a lane",
+        "a batch's leaf has a lane, and no step brings in a node that it does not name",
         r"(async () => {
             const steps = [];
             for (let step = 0; step < 25; step++) {
+              const before = hubcast.lanes;
               $('next').click(); await drawn();
-              steps.push([$('captiontext').textContent.match(/batch for n(\d+):/)?.[1], hubcast.lanes]);
+              const [text, {lanes}] = [$('captiontext').textContent, hubcast];
+              const isStranger = node => !before.includes(node) && !text.includes(`n${node}`);
+              steps.push([text.match(/batch for n(\d+):/)?.[1], lanes, lanes.filter(isStranger), text]);
             }
-            return nonEmpty(steps.filter(([leaf]) => leaf)).filter(([leaf, lanes]) => !lanes.includes(+leaf));
+            nonEmpty(steps.filter(([leaf]) => leaf));
+            return steps.filter(([leaf, lanes, strangers]) => (leaf && !lanes.includes(+leaf)) || strangers.length);
           })()",
     );
 

@@ -13,6 +13,11 @@ let versions = [story.text];
 /** @type {Interruption[]} Those since the story was opened or edited by hand. */
 let interruptions = [];
 
+/** Processes get typed text only with "Rerun". If something else replaces it, Undo restores it. */
+const keepTypedText = () => {
+  if (DATA.isLive && editor.value !== versions.at(-1)) versions.push(editor.value);
+};
+
 /** @type {() => Interruption} */
 const newInterruption = () => ({t: stepEnd ?? t, shownEvent, depth: versions.length, count: 0});
 
@@ -23,8 +28,9 @@ const newInterruption = () => ({t: stepEnd ?? t, shownEvent, depth: versions.len
 const revert = async depth => {
   const restored = interruptions.find(each => each.depth >= depth);
   interruptions = interruptions.filter(each => each.depth < depth);
-  versions = versions.slice(0, depth);
-  if (!(await submit(versions[depth - 1])) || !restored || DATA.isLive) return;
+  // It becomes a version again if the server accepts it.
+  [editor.value] = versions.splice(depth - 1);
+  if (!(await submit(editor.value)) || !restored || DATA.isLive) return;
 
   goTo(restored.t);
   ({shownEvent} = restored);
