@@ -126,12 +126,19 @@ pub fn print_comparison(copy: &Copy, mutant: &Patch) {
         return;
     }
     let run_all = |copy: &Copy| -> Vec<String> {
+        let stepper = copy.build(&["build", "--bin", "star-stepper"]);
+        stepper.expect("the star should compile");
         let testbed = copy.testbed().expect("the testbed should compile");
         let run = |command: &&str| {
             let mut testbed = Command::new(&testbed);
             let args = command.split_whitespace();
-            let output = testbed.args(args).current_dir(&copy.dir).output();
-            String::from_utf8_lossy(&output.unwrap().stdout).into_owned()
+            let output = testbed.args(args).current_dir(&copy.dir).output().unwrap();
+            let errors = String::from_utf8_lossy(&output.stderr);
+            assert!(
+                !output.stdout.is_empty(),
+                "{command} printed nothing: {errors}"
+            );
+            String::from_utf8_lossy(&output.stdout).into_owned()
         };
         commands.iter().map(run).collect()
     };
