@@ -149,3 +149,39 @@ fn a_huge_reply_cannot_flood_the_screen() {
         text::assert_verdict_in_view(&stdout, 50);
     }
 }
+
+#[test]
+fn a_death_in_a_story_has_its_time() {
+    let node = write_node("timed-death", &shell_node("*) exit 3 ;;"));
+    let story = "nodes 1\n1000 add n0 1\n60000 end";
+    let command = trace_story(&empty_dir("timed-death"), story, &format!("--bin {node}"));
+    run_command(1, command)
+        .stderr
+        .assert_contains("n0 died at ");
+}
+
+#[test]
+fn a_storys_verdict_leads_with_its_wrong_sum_and_ignores_its_traffic() {
+    let cases = r#"*'"add"'*) body='"type":"add_ok"'
+        yes '{"src":"'$node'","dest":"n1","body":{"type":"chat"}}' | head -n 400 ;;
+        *'"chat"'*) continue ;;
+        *) body='"type":"read_ok","value":0' ;;"#;
+    let init_twice = r#"*'"init_ok"'*) printf '%s\n' "$line" ;; esac; printf '%s\n' "$line"; done"#;
+    let script = format!(
+        "{{ {}\n}} | while read -r line; do case $line in {init_twice}",
+        shell_node(cases)
+    );
+    let args = format!("--bin {}", write_node("two-bugs", &script));
+    let story = "nodes 2\nexpect all\n0 add n0 4242\n1000 end";
+
+    let stdout =
+        replay_if_stalled(|| output(trace_story(&empty_dir("two-bugs"), story, &args))).stdout;
+    let (_, verdict) = stdout.split_once("\nFAIL: ").expect(&stdout);
+    verdict
+        .split("init_ok")
+        .next()
+        .unwrap()
+        .assert_contains("4242");
+    stdout.assert_contains("init_ok");
+    stdout.assert_lacks("per operation");
+}

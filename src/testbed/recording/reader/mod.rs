@@ -165,6 +165,15 @@ impl Recorded<'_> {
         let period = periods.rfind(|period| period[0].start <= at)?;
         Some((period[0].start.time, period.last()?.end))
     }
+
+    /// Says what happens to the network `at` the end of a cut. Other links may stay cut.
+    pub fn describe_heal(&self, at: Instant) -> &'static str {
+        if self.partitions.iter().any(|next| next.start.time == at) {
+            "the partition changes"
+        } else {
+            "the partition heals"
+        }
+    }
 }
 
 /// A period when a node was not running.

@@ -58,6 +58,13 @@ fn a_wrong_sum_is_shown_with_the_first_bad_update() {
 }
 
 #[test]
+fn of_two_equal_increments_the_repeat_is_shown() {
+    let mut sample = record_increments(&[(10, 0, 1, 1), (1000, 1, 8, 9), (2000, 1, 8, 9)]);
+    sample.add_op([3000, 3010], (0, "n0"), READ, r#""value":9"#);
+    assert_shows(&sample.explain(None), &["write_ok at 2.001 s"]);
+}
+
+#[test]
 fn the_cas_that_was_given_up_is_shown_even_if_the_node_replied_first() {
     let mut sample = Sample::new(&["n0", "n1"]);
     let cas = |from, to| format!(r#""type":"cas","key":"sum","from":{from},"to":{to}"#);
