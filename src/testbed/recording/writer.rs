@@ -34,6 +34,15 @@ fn max_file_size() -> u64 {
     MAX_FILE.min(limit.saturating_sub(MARKER_ROOM))
 }
 
+/// Names the limit that truncates a file.
+pub fn describe_size_limit() -> String {
+    if max_file_size() < MAX_FILE {
+        "the limit of ulimit -f".into()
+    } else {
+        format!("its limit of {} GiB per file", MAX_FILE >> 30)
+    }
+}
+
 /// A line-based file capped at [`max_file_size`].
 #[derive(Debug)]
 struct LineFile {

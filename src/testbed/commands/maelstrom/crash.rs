@@ -6,7 +6,7 @@ use std::process::ExitStatus;
 use super::{rejected, unread};
 use crate::nodes::diagnosis::{Diagnosis, ProcessState};
 use crate::run::options::Options;
-use crate::support::failure::Failure;
+use crate::support::failure::{Failure, FailureKind};
 use crate::support::words::abridge;
 
 /// The error if Maelstrom rejects the `kill` or `pause` nemesis.
@@ -19,6 +19,9 @@ const MAX_QUOTED: usize = 6;
 
 /// The words that precede, in Maelstrom's log, the exception that ended the run.
 const FATAL_MARKER: &str = "Here's why:";
+
+/// How the JVM's exception begins if a node's program cannot be started.
+const CANNOT_RUN: &str = "Cannot run program";
 
 /// Explains why Maelstrom exited without usable results, from its `log`, which is stored at `path`.
 /// `what` completes the sentence "Maelstrom ...", as in "produced no results".
@@ -38,7 +41,7 @@ pub fn describe(
     let dir = path.parent().unwrap_or(path);
     let mut failure = match find_crashed_node(options, log, dir) {
         Some(crash) => crash,
-        None => Failure::new(describe_fatal_error(log, &format!("{what} ({status})"))),
+        None => describe_fatal_error(log, &format!("{what} ({status})")),
     };
 
     for warning in unread::describe_unread_nodes(log, &options.node_ids()) {
@@ -50,14 +53,16 @@ pub fn describe(
 
 /// Says what ended a run in which no node crashed: a reply that Maelstrom rejected, a missing
 /// reply, or else whatever its log says. `ending` completes the sentence "Maelstrom ...".
-fn describe_fatal_error(log: &str, ending: &str) -> String {
+fn describe_fatal_error(log: &str, ending: &str) -> Failure {
+    let blame_program = |text| Failure::new(text).with_kind(FailureKind::BadProgram);
+
     // Skip the earlier exceptions. A reply that is rejected during the load does not end the run.
     let fatal = log.rsplit_once(FATAL_MARKER).map_or(log, |(_, why)| why);
     if let Some(reply) = rejected::describe_in_text(fatal) {
-        return format!("{reply}; it {ending}");
+        return blame_program(format!("{reply}; it {ending}"));
     }
     if let Some(silence) = describe_unanswered(fatal) {
-        return format!("{silence}, so Maelstrom {ending}");
+        return blame_program(format!("{silence}, so Maelstrom {ending}"));
     }
 
     let mut text = format!("Maelstrom {ending}");
@@ -68,7 +73,12 @@ fn describe_fatal_error(log: &str, ending: &str) -> String {
     for line in quoted {
         text += &format!("\n  {}", abridge(line));
     }
-    text
+
+    if fatal.contains(CANNOT_RUN) {
+        blame_program(text)
+    } else {
+        Failure::new(text)
+    }
 }
 
 /// The first lines of the fatal exception, or else the last lines of the log, without stack frames.
@@ -126,7 +136,7 @@ fn find_crashed_node(options: &Options, log: &str, dir: &Path) -> Option<Failure
     let last_lines = diagnosis.describe_last_lines(ProcessState::Ended);
     let mut text = format!("{name} crashed with exit status {status}{last_lines}");
     if file.is_file() {
-        text += &format!("\nfull log: {}", file.display());
+        text += &format!("\nlog: {}", file.display());
     }
     // Maelstrom leaves no recording that the testbed can read.
     if let Some(message) = diagnosis.last_echo() {

@@ -4,8 +4,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::hints::{error_hint, is_plain_script, script_hint};
-use crate::support::failure::Failure;
+use super::hints::{error_hint, is_out_of_resources, is_plain_script, script_hint};
+use crate::support::failure::{Failure, FailureKind};
 
 /// hubcast's option for its journal directory.
 pub const DATA_DIR: &str = "--data-dir";
@@ -36,12 +36,17 @@ impl Launcher {
 
     /// Adds a hint to the OS's error. A flaw in the file itself is the more specific one.
     pub fn explain_failed_start(&self, error: &io::Error) -> Failure {
-        let mut hint = script_hint(&self.program);
+        let (mut hint, kind) = if is_out_of_resources(error) {
+            (String::new(), FailureKind::Other)
+        } else {
+            (script_hint(&self.program), FailureKind::BadProgram)
+        };
         if hint.is_empty() {
             hint = error_hint(error);
         }
+
         let program = self.program.display();
-        Failure::new(format!("cannot start {program}: {error}{hint}"))
+        Failure::new(format!("cannot start {program}: {error}{hint}")).with_kind(kind)
     }
 }
 
