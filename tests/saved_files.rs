@@ -39,7 +39,7 @@ fn a_story_is_read_in_any_common_encoding() {
 #[test]
 fn a_story_may_consist_only_of_settings() {
     let Exited { stdout, stderr, .. } = trace("settings", "nodes 3\n");
-    assert_eq!(stderr.after_note(), "");
+    assert_eq!(stderr.before_note(), "");
     assert!(!stdout.is_empty());
 }
 

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::panic;
-use std::path::Path;
 
 use crate::quiet::{Panic, catch_quietly};
 use crate::simulator::Simulator;
@@ -142,11 +141,8 @@ fn save(story: &Story, name: &str) {
         return println!("cannot save the story as {path}: {error}");
     }
 
-    let is_clone = Path::new("src/testbed").exists();
-    let program = if is_clone { "./run.sh" } else { "hubcast" };
-    let star = if is_clone { "star" } else { "src/star.rs" };
     println!("To watch it, in the terminal or in your browser:");
     for command in ["trace", "play"] {
-        println!("  {program} {command} {path} --bin {star}");
+        println!("  ./run.sh {command} {path} --bin star");
     }
 }

@@ -8,12 +8,12 @@ pub trait Text: AsRef<str> {
         Vec::from_iter(self.as_ref().split_whitespace()).join(" ")
     }
 
-    /// A command's stderr after its first line, which must say whose node runs.
+    /// A command's stderr before its last line, which must say whose node ran.
     #[track_caller]
-    fn after_note(&self) -> String {
-        let (note, rest) = self.as_ref().split_once('\n').unwrap_or_default();
-        note.assert_contains("--bin");
-        rest.into()
+    fn before_note(&self) -> String {
+        let mut lines = Vec::from_iter(self.as_ref().split_inclusive('\n'));
+        lines.pop().unwrap_or_default().assert_contains("--bin");
+        lines.concat()
     }
 
     #[track_caller]

@@ -484,7 +484,7 @@ echo 'INFO [12:00] n0 stdout - maelstrom.net :send #maelstrom.net.message.Messag
     let args = "efficient --log-stderr --log-net-send";
     let stderr = run_on_stub(0, "jvm-logs", args, &format!("{log}{MAELSTROM}")).stderr;
     assert_eq!(
-        stderr.after_note(),
+        stderr.before_note(),
         "n0: hello\nnet: send {\"src\":\"n0\"}\n"
     );
 }

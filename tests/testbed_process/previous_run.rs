@@ -29,7 +29,7 @@ fn a_second_run_shows_the_figures_of_the_first_on_stderr() {
 
         let retyped = "efficient --time-limit 1 --seed 1 --node-count 5 --bin star --virtual";
         let second = run_command(0, command(&dir, retyped));
-        second.stderr.assert_ends_with(&describe(&first.stdout));
+        second.stderr.assert_starts_with(&describe(&first.stdout));
         assert_eq!(second.stdout, first.stdout);
     }
 }
@@ -48,7 +48,9 @@ fn only_a_run_with_the_same_options_is_shown() {
     ] {
         run(&other).stderr.assert_lacks("previous run");
     }
-    run(STAR).stderr.assert_ends_with(&describe(&first.stdout));
+    run(STAR)
+        .stderr
+        .assert_starts_with(&describe(&first.stdout));
 }
 
 #[test]

@@ -67,6 +67,49 @@ impl Home {
 }
 
 #[test]
+fn run_sh_at_home_passes_on_its_own_star_from_any_directory() {
+    let home = Home::new("run-sh");
+    for program in ["hubcast", "cargo"] {
+        write_script(
+            &home.0.join("..").join(program),
+            r#"printf '%s|' "${0##*/}" "$@""#,
+        );
+    }
+    fs::rename(&home.0, home.0.with_file_name("my star")).unwrap();
+    let run = |path: &str, args: &str| {
+        let script = format!("PATH={path} 'my star/run.sh' {args}");
+        output(shell(&script, "sh").current_dir(home.0.parent().unwrap()))
+    };
+
+    for (typed, expected) in [
+        ("efficient --seed 2", "efficient|--bin|STAR|--seed|2"),
+        ("partition --bin star", "partition|--bin|STAR"),
+        ("partition --bin=star", "partition|--bin=STAR"),
+        (
+            "crash --bin ./a -- --bin star",
+            "crash|--bin|./a|--|--bin|star",
+        ),
+        ("play src/lesson/stories/a", "play|--bin|STAR|my star/../a"),
+        ("trace one.story", "trace|--bin|STAR|one.story"),
+        ("trace", "trace|--bin|STAR"),
+        ("trace -6", "trace|-6"),
+        ("test -w echo", "test|--bin|STAR|-w|echo"),
+    ] {
+        let expected = format!("hubcast|{expected}|").replace("STAR", "my star/src/star.rs");
+        assert_eq!(run(r#""$PWD:$PATH""#, typed).stdout, expected);
+    }
+    let tested = run(r#""$PWD:$PATH""#, "test cluster").stdout;
+    assert_eq!(
+        tested,
+        "cargo|test|--manifest-path|my star/Cargo.toml|cluster|"
+    );
+    run("/nowhere", "trace")
+        .with_status(127)
+        .stderr
+        .assert_contains("cargo install");
+}
+
+#[test]
 fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
     let home = Home::new("experiment");
     let partition = "partition --virtual --node-count 3 --rate 20 --time-limit 5 --bin";

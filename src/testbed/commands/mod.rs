@@ -34,10 +34,10 @@ pub mod torture;
 pub mod trace;
 
 use std::path::{Path, PathBuf};
-use std::sync::Once;
+use std::sync::Mutex;
 
 use crate::nodes::program::Program;
-use crate::nodes::signals;
+use crate::nodes::{locked, signals};
 use crate::recording::cleanup::NodeFiles;
 use crate::report::store::RunDir;
 use crate::support::args::caller;
@@ -47,19 +47,34 @@ use crate::support::terminal::{clear_progress, is_interactive};
 use crate::support::words::join;
 pub use stderr::print_error;
 
-/// Says once whose node runs, if the user may take it for their own: the full node (`None`), or an
-/// installed `program`, which has none of their edits.
+/// The node that the user may take for their own, and how to choose another.
+static WHOSE_NODE: Mutex<Option<&str>> = Mutex::new(None);
+
+/// Notes whose node runs, if it is the full node (`None`), or an installed `program`, which has none
+/// of the user's edits.
 fn note_whose_node(program: Option<&Program>) {
-    static NOTE: Once = Once::new();
-    let note = match program {
-        None => "this runs the full node; pass --bin PATH, or --bin star for broadcast",
-        Some(program) if !program.is_installed() || caller::is_run_sh() => return,
+    *locked(&WHOSE_NODE) = match program {
+        None => Some("the full node; pass --bin PATH, or --bin star for broadcast"),
+        Some(program) if !program.is_installed() || caller::is_run_sh() => None,
         Some(star) if star.is_star() => {
-            "this runs the installed star; for yours, pass --bin src/star.rs"
+            Some("the installed star; for yours, pass --bin src/star.rs")
         }
-        Some(_) => "this runs the installed flood; for your own node, pass --bin PATH",
+        Some(_) => Some("the installed flood; for your own node, pass --bin PATH"),
     };
-    NOTE.call_once(|| print_error(note));
+}
+
+/// Prints that note in advance, where a verdict is minutes away or never comes.
+fn print_whose_node_runs() {
+    if let Some(node) = *locked(&WHOSE_NODE) {
+        print_error(&format!("this runs {node}"));
+    }
+}
+
+/// Prints that note once, after the verdict, where the user looks.
+pub fn print_whose_node_ran() {
+    if let Some(node) = locked(&WHOSE_NODE).take() {
+        print_error(&format!("this ran {node}"));
+    }
 }
 
 /// ` --bin PATH` and any ` -- ARGS`, quoted for a shell; empty if there is no program. It must end

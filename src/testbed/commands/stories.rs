@@ -95,7 +95,7 @@ pub fn story_options(
     Ok(options)
 }
 
-/// Checks that `program` can run `story`, and says whose node it is. Call this before opening a
+/// Checks that `program` can run `story`, and notes whose node it is. Call this before opening a
 /// run's directory, which may delete earlier runs.
 ///
 /// # Errors
