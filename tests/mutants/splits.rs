@@ -100,3 +100,11 @@ pub const SPLITS: &[Patch] = &[
         wrong: "",
     },
 ];
+
+/// The torture test must not excuse this as the time that a long route takes.
+pub const CHAINS: &[Patch] = &[Patch {
+    name: "split: the search stops after a minute",
+    file: "src/hubcast/gossip/search/mod.rs",
+    right: "if neighbours[index].kind.is_open() {\n        return false;",
+    wrong: "if neighbours[index].kind.is_open() || now.as_micros() > 60_000_000 { return false;",
+}];

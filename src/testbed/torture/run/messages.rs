@@ -186,14 +186,7 @@ impl Run<'_> {
         if let Some(epochs) = packet.epochs {
             self.predict_receipt(packet, epochs)?;
         }
-
-        let is_synced = |run: &Self| run.invariants.is_synced(run.cluster.nodes(), &[src, dest]);
-        let was_synced = is_synced(self);
-        self.deliver_lines(dest, &[&packet.line])?;
-        if !was_synced && is_synced(self) {
-            self.last_catch_up[dest] = self.cluster.now();
-        }
-        Ok(())
+        self.deliver_lines(dest, &[&packet.line])
     }
 
     /// Follows the receiver's rules for epochs, to tell the invariants which items it must accept.

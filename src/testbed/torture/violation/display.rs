@@ -11,6 +11,7 @@ impl Display for RunError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             RunError::Violated { time, violation } => write!(f, "at {time} s: {violation}"),
+            RunError::WithLongerFault(error) => write!(f, "{error} (with a longer fault)"),
             RunError::Panicked => f.write_str("a panic; see stderr"),
         }
     }

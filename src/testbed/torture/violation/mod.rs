@@ -20,6 +20,8 @@ mod display;
 pub enum RunError {
     /// A check failed at this virtual time.
     Violated { time: Instant, violation: Violation },
+    /// This happened in a repeat whose fault lasted longer than the plan says.
+    WithLongerFault(Box<RunError>),
     /// A node or the test itself panicked. The panic's message has gone to stderr.
     Panicked,
 }
