@@ -18,6 +18,9 @@
 //! The majority must hold under *every* node list involved. Shrink a cluster from five nodes to
 //! two, wipe those, and later grow it again: the three stale journals are a majority of five, but
 //! not of the two that hold the current data. Neither side can tell that it is right, so both stop.
+//!
+//! A node that switches clusters logs `event=cluster-changed`. A journal from a version without
+//! cluster IDs gets an ID when its node next starts.
 
 mod census;
 mod error;

@@ -67,7 +67,8 @@ pub struct Requests<C> {
     timeout: Duration,
     /// How long a request may wait before it expires. At most [`MAX_WAIT`].
     deadline: Duration,
-    /// Whether an error sent at the deadline reaches the client before it gives up.
+    /// Whether an error sent at the deadline reaches the client before it gives up. If not, the
+    /// node sends none.
     is_error_in_time: bool,
     /// How long a client is guaranteed to keep waiting after its request arrives.
     patience: Duration,

@@ -2,7 +2,8 @@
 //!
 //! The loop can stall while the sampling thread is on time. So it checks in before and after each
 //! poll, and any time beyond the poll's timeout and its own CPU time is a stall. Neither waiting for
-//! a slow node nor working through a node's huge messages makes it late.
+//! a slow node nor working through a node's huge messages makes it late. The exceptions are
+//! gVisor and the BSDs, where the loop cannot tell its work from waiting.
 //!
 //! This module needs `unsafe` code, because std has no clock for CPU time.
 #![allow(unsafe_code)]

@@ -1,4 +1,7 @@
 //! The contents of `results.edn`.
+//!
+//! If a counter or `echo` run has wrong replies, `:errors` lists only those, and at most 100 for
+//! `echo`. `txn-list-append` has `:anomaly-types` and `:anomalies` even if there are none.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,5 @@
-// The table "Who has what".
+// The table "Who has what". The values of `warm` get no row. While a node is down, a row gives a
+// count, such as "2 of 3", instead of a time.
 
 /** @type {(item: string | number, label?: string) => HTMLElement} */
 const whyButton = (item, label = 'why?') =>
