@@ -64,7 +64,7 @@ impl Home {
     /// Runs a test that must fail. Returns what it prints, its story, and what its `trace` prints.
     fn fail(&self, diff: &str, command: &str) -> [String; 3] {
         let printed = self.0.run(diff, command);
-        let trace = printed.lines().find(|it| it.contains("hubcast trace "));
+        let trace = printed.lines().find(|it| it.contains("./run.sh trace "));
         let trace = trace.unwrap_or_else(|| panic!("no story for:\n{diff}\n{printed}"));
 
         let path = trace.split(' ').find(|it| it.ends_with(".story")).unwrap();
