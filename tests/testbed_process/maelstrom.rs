@@ -512,7 +512,7 @@ fn trace_and_picture_point_to_maelstroms_own_files() {
 
 #[test]
 fn a_challenge_fails_only_if_the_node_made_maelstrom_end_early() {
-    for (log, has_failed) in [("Cannot run program", true), ("No space left", false)] {
+    for (log, has_failed) in [(":type :rpc-error", true), ("No space left", false)] {
         let script = format!("echo {log}; exit 1");
         let screen = run_on_stub(1, "maelstrom-ends", "challenges 1", &script).printed();
         screen.assert_contains(log);

@@ -76,8 +76,9 @@ fn run_sh_at_home_passes_on_its_own_star_from_any_directory() {
         );
     }
     fs::rename(&home.0, home.0.with_file_name("my star")).unwrap();
+    std::os::unix::fs::symlink("my star/run.sh", home.0.with_file_name("link")).unwrap();
     let run = |path: &str, args: &str| {
-        let script = format!("PATH={path} 'my star/run.sh' {args}");
+        let script = format!("PATH={path} ./link {args}");
         output(shell(&script, "sh").current_dir(home.0.parent().unwrap()))
     };
 

@@ -20,8 +20,8 @@ const MAX_QUOTED: usize = 6;
 /// The words that precede, in Maelstrom's log, the exception that ended the run.
 const FATAL_MARKER: &str = "Here's why:";
 
-/// How the JVM's exception begins if a node's program cannot be started.
-const CANNOT_RUN: &str = "Cannot run program";
+/// Parts of the exceptions for a program that cannot be started, or that rejects its setup.
+const PROGRAMS_FAULTS: [&str; 3] = ["Cannot run program", ":rpc-error", "Expected an init_ok"];
 
 /// Explains why Maelstrom exited without usable results, from its `log`, which is stored at `path`.
 /// `what` completes the sentence "Maelstrom ...", as in "produced no results".
@@ -74,7 +74,7 @@ fn describe_fatal_error(log: &str, ending: &str) -> Failure {
         text += &format!("\n  {}", abridge(line));
     }
 
-    if fatal.contains(CANNOT_RUN) {
+    if PROGRAMS_FAULTS.iter().any(|part| fatal.contains(part)) {
         blame_program(text)
     } else {
         Failure::new(text)

@@ -2,9 +2,16 @@
 # Tests this project's star, with your latest edit. The work is done by cargo,
 # and by the installed hubcast, which gets --bin src/star.rs.
 set -e
-here=${0%"${0##*/}"}
+
+# Find the project, following symlinks.
+script=$0
+while link=$(readlink "$script" 2>/dev/null); do
+    case $link in /*) script=$link ;; *) script=${script%"${script##*/}"}$link ;; esac
+done
+here=${script%"${script##*/}"}
 here=${here#./}
 star=${here}src/star.rs
+
 command=$1
 previous='' is_for_node='' has_node='' has_workload=''
 

@@ -168,7 +168,8 @@ impl Recorded<'_> {
 
     /// Says what happens to the network `at` the end of a cut. Other links may stay cut.
     pub fn describe_heal(&self, at: Instant) -> &'static str {
-        if self.partitions.iter().any(|next| next.start.time == at) {
+        let goes_on = |next: &Partition| next.start.time == at && next.end != Some(at);
+        if self.partitions.iter().any(goes_on) {
             "the partition changes"
         } else {
             "the partition heals"

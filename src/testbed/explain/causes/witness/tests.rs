@@ -58,10 +58,10 @@ fn a_wrong_sum_is_shown_with_the_first_bad_update() {
 }
 
 #[test]
-fn of_two_equal_increments_the_repeat_is_shown() {
+fn either_of_two_equal_increments_may_be_the_lost_one() {
     let mut sample = record_increments(&[(10, 0, 1, 1), (1000, 1, 8, 9), (2000, 1, 8, 9)]);
     sample.add_op([3000, 3010], (0, "n0"), READ, r#""value":9"#);
-    assert_shows(&sample.explain(None), &["write_ok at 2.001 s"]);
+    assert_shows(&sample.explain(None), &["at 1.001 s", "at 2.001 s"]);
 }
 
 #[test]
