@@ -105,6 +105,8 @@ fn stdin_closes_only_after_the_queued_input() {
     with_nodes(&["wc -c"], |nodes| {
         nodes.send(0, &vec![b'x'; 1_999_999]).unwrap();
         nodes.nodes[0].input.is_ending = true;
+        // If `wc` has kept up, nothing is queued, and no later write would close the pipe.
+        nodes.nodes[0].input.write();
         assert_eq!(next_line(nodes, 0).unwrap().trim_ascii(), b"2000000");
     });
 }
