@@ -2,7 +2,7 @@
 //!
 //! The command lines in Fly.io's challenges pass no options to the node, so a missing `--workload`
 //! is a common mistake. Several workloads share `read`, `add` and `txn`; their fields tell them
-//! apart.
+//! apart. A request that the node's own workload accepts too, such as a plain `read`, goes unnoticed.
 
 use super::Core;
 use crate::item::Name;
