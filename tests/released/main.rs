@@ -177,7 +177,7 @@ fn find_result_fields() -> Names {
         "partition --virtual --node-count 5 --bin flood",
         "test -w lin-kv --node-count 1 --rate 100 --time-limit 3 --bin ./forgetful",
     ] {
-        output(installed(&dir, args));
+        output(as_job(installed(&dir, args)));
         let results = read(&dir.join("store/latest/results.json"));
         add_fields(&Json::parse(results.as_bytes()).unwrap(), "", &mut fields);
     }

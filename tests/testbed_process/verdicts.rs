@@ -60,7 +60,7 @@ fn check(name: &str, args: &str, run: Option<&str>, label: &str, is_valid: bool)
     fs::write(dir.join("my.story"), story).unwrap();
 
     let status = i32::from(label != "PASS");
-    let stdout = run_command(status, installed(&dir, args)).stdout;
+    let stdout = run_command(status, as_job(installed(&dir, args))).stdout;
     stdout.assert_contains(&format!("\n{label}: "));
     if let Some(run) = run {
         let store = dir.join("store");
