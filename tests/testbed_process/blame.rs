@@ -150,8 +150,9 @@ fn a_starved_testbed_does_not_blame_the_node() {
     let child = spawn_with_pipes(as_job(testbed(&dir, &args)));
     wait_until(|| dir.join("target/runs/test-echo/busy").exists());
     // Each stop is too short to count as a suspension, which would postpone the timeout.
+    // But three of them, all that count, exceed a second even if the sampler misses 40 ms of each.
     let script = format!(
-        "for i in $(seq 16); do kill -STOP {0}; sleep 0.35; kill -CONT {0}; sleep 0.01; done",
+        "for i in $(seq 16); do kill -STOP {0}; sleep 0.42; kill -CONT {0}; sleep 0.01; done",
         child.id()
     );
     Command::new("sh").args(["-c", &script]).status().unwrap();
