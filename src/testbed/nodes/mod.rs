@@ -18,6 +18,7 @@
 
 mod backlog;
 pub mod built_in;
+pub mod choice;
 pub mod cluster;
 pub mod compiler;
 pub mod cpu;

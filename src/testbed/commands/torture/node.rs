@@ -13,6 +13,7 @@ use super::plays::{Finding, Player, Symptom};
 use super::report::Report;
 use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
 use crate::commands::{handle_signals, stories::check_program};
+use crate::nodes::choice::name_node;
 use crate::nodes::file_limit;
 use crate::nodes::program::{Kind, Program};
 use crate::report::store;
@@ -77,7 +78,11 @@ fn torture_and_report(
     stories: &[BuiltIn],
     mut report: Report<'_>,
 ) -> Result<bool, Failure> {
-    let bin = quote_path(player.program);
+    let bin = if player.program.is_installed() {
+        name_node(Some(player.program))
+    } else {
+        quote_path(player.program)
+    };
     let count = group_seeds(stories).count();
     let intro = format!("Playing {count} {} stories against {bin}", workload.name());
     report.print(&fill(&intro));

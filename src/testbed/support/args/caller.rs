@@ -5,7 +5,8 @@
 //! | `hubcast COMMAND` | as typed; hubcast passes it on | `store/<workload>/<time>/` |
 //! | `maelstrom COMMAND` | the same; a symlink to hubcast can replace Maelstrom | the same |
 //! | `testbed COMMAND` | as typed | `target/runs/<command>/` |
-//! | `./run.sh COMMAND` | as typed; passed in `RUN_SH` | the same, in the source tree |
+//! | a clone's `./run.sh COMMAND` | as typed; passed in `RUN_SH` | the same, in the source tree |
+//! | the `./run.sh` of the star's project | the same | as for `hubcast`, which it calls |
 //!
 //! Paths are relative to the directory where the command was typed. `run.sh` starts the testbed in
 //! the source tree, and passes the user's directory as `RUN_SH_FROM` and the cargo profile as
@@ -29,6 +30,8 @@ const PLACEHOLDER: &str = "./run.sh";
 struct Caller {
     /// The program as the user typed it.
     program: String,
+    /// Whether the testbed was started through `hubcast`, even if `run.sh` did that.
+    is_through_hubcast: bool,
     /// The source tree, if `run.sh` was called from elsewhere.
     sources: Option<PathBuf>,
 }
@@ -38,6 +41,7 @@ static CALLER: OnceLock<Caller> = OnceLock::new();
 fn caller() -> &'static Caller {
     CALLER.get_or_init(|| Caller {
         program: PLACEHOLDER.into(),
+        is_through_hubcast: false,
         sources: None,
     })
 }
@@ -49,13 +53,16 @@ fn caller() -> &'static Caller {
 ///
 /// [`Failure`] if it cannot change to that directory, where the user's paths begin.
 pub fn set_caller(name: Option<OsString>) -> Result<(), Failure> {
-    let program = std::env::var_os("RUN_SH").or(name).unwrap_or_default();
+    let name = name.unwrap_or_default();
+    let is_through_hubcast = Path::new(&name).ends_with("hubcast");
+    let program = std::env::var_os("RUN_SH").unwrap_or(name);
     let here = std::env::current_dir().ok();
     let typed_in = std::env::var_os("RUN_SH_FROM").map(PathBuf::from);
     let elsewhere = typed_in.filter(|dir| dir.canonicalize().ok() != here);
 
     let _ = CALLER.set(Caller {
         program: program.to_string_lossy().into_owned(),
+        is_through_hubcast,
         sources: here.filter(|_| elsewhere.is_some()),
     });
 
@@ -94,11 +101,6 @@ pub fn own_program(name: impl AsRef<OsStr>) -> Result<PathBuf, Failure> {
     Ok(testbed.with_file_name(name))
 }
 
-/// Whether `run.sh` started the testbed, and so has just built our nodes from their sources.
-pub fn is_run_sh() -> bool {
-    std::env::var_os("RUN_SH").is_some()
-}
-
 /// Whether `run.sh` chose the unoptimised build.
 pub fn is_unoptimised() -> bool {
     std::env::var_os("RUN_SH_PROFILE").is_some_and(|profile| profile == "first")
@@ -121,9 +123,9 @@ pub fn program_name() -> String {
         .map_or("testbed".into(), |name| name.to_string_lossy().into_owned())
 }
 
-/// Whether the user ran `hubcast`, or a link to it named `maelstrom`.
+/// Whether an installed `hubcast` runs, under its own name or through a link named `maelstrom`.
 pub fn is_hubcast() -> bool {
-    program_name() == "hubcast" || is_maelstrom()
+    caller().is_through_hubcast || is_maelstrom()
 }
 
 /// Whether the user ran a link named `maelstrom`, as scripts written for Maelstrom do.
@@ -148,11 +150,12 @@ pub fn runs_dir() -> PathBuf {
     if is_hubcast() {
         return "store".into();
     }
-    caller()
-        .sources
-        .as_deref()
-        .unwrap_or(Path::new(""))
-        .join("target/runs")
+    project_dir().join("target/runs")
+}
+
+/// The directory of `run.sh`. It is empty if that is the current one, or if there is no `run.sh`.
+pub fn project_dir() -> &'static Path {
+    caller().sources.as_deref().unwrap_or(Path::new(""))
 }
 
 /// Resolves a path that the user typed, falling back to the source tree. Expands a leading `~`,
