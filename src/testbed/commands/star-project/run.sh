@@ -1,51 +1,34 @@
 #!/bin/sh
-# Tests this project's star, with your latest edit. The work is done by cargo,
-# and by the installed hubcast, which gets --bin src/star.rs.
+# Tests this project's star, with your latest edit. Its own tests go to cargo,
+# and every other command to the installed hubcast.
 set -e
 
-# Find the project, following symlinks.
-script=$0
+# hubcast uses these to print commands and paths as you would type them.
+case $0 in */*) RUN_SH=$0 ;; *) RUN_SH=./$0 ;; esac
+RUN_SH_FROM=$PWD
+
+# Enter the project, following symlinks.
+script=$RUN_SH
 while link=$(readlink "$script" 2>/dev/null); do
-    case $link in /*) script=$link ;; *) script=${script%"${script##*/}"}$link ;; esac
+    case $link in /*) script=$link ;; *) script=${script%/*}/$link ;; esac
 done
-here=${script%"${script##*/}"}
-here=${here#./}
-star=${here}src/star.rs
+CDPATH='' cd -P "${script%/*}/"
 
-command=$1
-previous='' is_for_node='' has_node='' has_workload=''
+# Whether `test` has an option that only Maelstrom's command takes.
+is_run_of_a_node() {
+    for argument; do
+        name=${argument%%=*}
+        case $name in
+        --quiet | --verbose) ;; # Both have these.
+        -w* | -n* | --bin | --node* | --within-ms | --hubs | --data-dir | --log) return 0 ;;
+        --?*) hubcast help options 2>/dev/null | grep -qE "^  (-., )?$name( |\$)" && return 0 ;;
+        esac
+    done
+    return 1
+}
 
-case $command in
-efficient | partition | crash | challenges | torture | trace | play | test) shift ;;
-*)
-    echo "Usage: $0 COMMAND [options]"
-    echo 'Commands: efficient, partition, crash, challenges, torture, trace, play, test'
-    case $command in '' | help | -h | --help) exit 0 ;; *) exit 2 ;; esac
-    ;;
-esac
-
-# Translate a clone's names, which the lesson uses. Whatever follows -- is the node's.
-for argument; do
-    shift
-    case $is_for_node$previous=$argument in
-    yes*) ;;
-    --bin=star) argument=$star ;;
-    *=--bin=star) argument=--bin=$star ;;
-    *=src/lesson/stories/*) argument=$here../${argument##*/} ;;
-    *.story | *.rs) [ -e "$argument" ] || [ ! -e "$here$argument" ] || argument=$here$argument ;;
-    esac
-    case $is_for_node$argument in
-    --) is_for_node=yes ;;
-    --bin | --bin=*) has_node=yes ;;
-    -w* | --workload*) has_workload=yes ;;
-    esac
-    set -- "$@" "$argument"
-    previous=$argument
-done
-
-# With a workload, `test` is Maelstrom's command.
-if [ "$command" = test ] && [ -z "$has_workload" ]; then
-    exec cargo test --manifest-path "${here}Cargo.toml" "$@"
+if [ "$1" = test ] && ! is_run_of_a_node "$@"; then
+    exec cargo "$@"
 fi
 
 if ! command -v hubcast >/dev/null; then
@@ -54,11 +37,5 @@ if ! command -v hubcast >/dev/null; then
     exit 127
 fi
 
-# `trace 6` and `trace RUN` read a recorded run, and take no node.
-case $command=$1 in
-trace= | trace=-[!0-9]*) ;;
-trace=*) [ -e "$1" ] && [ ! -d "$1" ] || has_node=yes ;;
-esac
-
-[ -n "$has_node" ] || set -- --bin "$star" "$@"
-exec hubcast "$command" "$@"
+export RUN_SH RUN_SH_FROM
+exec hubcast "${@:-help}"
