@@ -60,7 +60,7 @@ impl Group {
             let _ = std::fs::remove_file(&results);
             let mut args: Vec<&str> = self.args.split(' ').collect();
             let seed = seed.to_string();
-            args.splice(1..1, ["--virtual", "--seed", &seed]);
+            args.splice(1..1, ["--bin", "hubcast", "--virtual", "--seed", &seed]);
             let mut command = Command::new(testbed);
             command.args(args).current_dir(&copy.dir).output().unwrap();
             let text = std::fs::read(&results).unwrap_or_default();

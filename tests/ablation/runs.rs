@@ -61,8 +61,7 @@ pub const WITH_FAULTS: &[Group] = &[
         "efficient --loss 0.05",
         &[Metric::Messages, Metric::P99],
     ),
-    // Without an option, `partition` would need the star too.
-    group("partition", "partition -- --within-ms 400", RECOVERY),
+    group("partition", "partition", RECOVERY),
     group("crash", "crash", RECOVERY),
     group("volatile", "crash --nemesis kill --volatile", LATENCY),
     group(

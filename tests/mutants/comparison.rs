@@ -30,13 +30,13 @@ pub const DEMOS: &[(&str, &str)] = &[
     ),
     (
         "nodes send values back to their sender",
-        "trace tests/stories/one-value.story",
+        "trace tests/stories/one-value.story --bin hubcast",
     ),
-    ("a batch does not wait", "efficient --virtual"),
-    ("acks are not delayed", "efficient --virtual"),
+    ("a batch does not wait", "efficient --virtual --bin hubcast"),
+    ("acks are not delayed", "efficient --virtual --bin hubcast"),
     (
         "the delay of an ack counts as round trip",
-        "efficient --virtual --latency 10",
+        "efficient --virtual --bin hubcast --latency 10",
     ),
     (
         "the children ignore the timetable",
@@ -44,28 +44,31 @@ pub const DEMOS: &[(&str, &str)] = &[
     ),
     (
         "a hole counts as received",
-        "trace tests/stories/hole.story",
+        "trace tests/stories/hole.story --bin hubcast",
     ),
-    ("no retransmission", "trace tests/stories/timeout.story"),
+    (
+        "no retransmission",
+        "trace tests/stories/timeout.story --bin hubcast",
+    ),
     (
         "the recovery of a suspect triggers no probes",
-        "partition --virtual --seed 4",
+        "partition --virtual --bin hubcast --seed 4",
     ),
     (
         "no backup hubs",
-        "partition --virtual --nemesis-kind hub --rate 40 --time-limit 20 --nemesis-interval 8 --seed 8",
+        "partition --virtual --bin hubcast --nemesis-kind hub --rate 40 --time-limit 20 --nemesis-interval 8 --seed 8",
     ),
     (
         "any message counts as the recovery of a suspect",
-        "trace tests/stories/one-way.story",
+        "trace tests/stories/one-way.story --bin hubcast",
     ),
     (
         "a neighbour's new epoch is ignored",
-        "trace tests/stories/restart-leaf.story",
+        "trace tests/stories/restart-leaf.story --bin hubcast",
     ),
     (
         "a restarted node catches up with all nodes at once",
-        "trace tests/stories/restart-hub.story",
+        "trace tests/stories/restart-hub.story --bin hubcast",
     ),
     (
         "replies are sent before the sync",
@@ -85,11 +88,11 @@ pub const DEMOS: &[(&str, &str)] = &[
     ),
     (
         "the timer runs although no answer is expected",
-        "efficient --virtual --quiet 60",
+        "efficient --virtual --bin hubcast --quiet 60",
     ),
     (
         "the latency ends with the last read that shows the value",
-        "efficient --virtual --rate 1",
+        "efficient --virtual --bin hubcast --rate 1",
     ),
     (
         "an ack counts one item too many",

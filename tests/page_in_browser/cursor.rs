@@ -79,7 +79,7 @@ fn draw_story(seed: u64) -> String {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_nodes_the_table_and_the_log_agree_at_every_step() {
     let page = &mut Page::start();
-    for args in ["", "--bin star"] {
+    for args in ["--bin hubcast", "--bin star"] {
         let session = open_session(page, args);
         for seed in 0..full_or_reduced(60, 8) {
             let story = draw_story(seed);
@@ -103,7 +103,7 @@ fn the_nodes_the_table_and_the_log_agree_at_every_step() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn without_a_transcript_captions_keep_their_place_among_the_steps() {
     let page = &mut Page::start();
-    let session = open_session(page, "");
+    let session = open_session(page, "--bin hubcast");
     let steps = [
         "add n1 2",
         "add n1 3",

@@ -79,7 +79,7 @@ fn the_faults_come_first_only_if_recovery_was_measured() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn a_dropped_message_is_crossed_out_on_its_receivers_lane() {
     let page = &mut Page::start();
-    let run = "partition --virtual --seed 1 --node-count 5 --time-limit 3 --loss 0.2";
+    let run = "partition --bin hubcast --virtual --seed 1 --node-count 5 --time-limit 3 --loss 0.2";
     page.open("crosses", run);
     page.eval("$('lamport').scrollIntoView({behavior: 'instant'}); drawn()");
     page.seek("hubcast.cuts.at(-1)[0]");
@@ -97,7 +97,7 @@ fn a_dropped_message_is_crossed_out_on_its_receivers_lane() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_table_of_faults_says_who_was_hit() {
     let page = &mut Page::start();
-    let run = "partition --virtual --seed 1 --node-count 5 --time-limit 6 --nemesis-interval 0.3";
+    let run = "partition --bin hubcast --virtual --seed 1 --node-count 5 --time-limit 6 --nemesis-interval 0.3";
     page.open("victims", run);
     page.check(
         "a column says who was cut off",

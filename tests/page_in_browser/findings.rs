@@ -121,7 +121,7 @@ fn the_report_has_the_warnings_of_a_passing_run() {
     let page = &mut Page::start();
     page.open(
         "warned",
-        "partition --virtual --node-count 1 --time-limit 2",
+        "partition --bin hubcast --virtual --node-count 1 --time-limit 2",
     );
     page.check(
         "the report warns that no partition separated any nodes",

@@ -125,7 +125,7 @@ fn a_paused_message_can_be_delayed_or_duplicated() {
     page.resize(PROJECTOR);
     let port = format!("--bin {}", quote(root().join("src/star.py")));
 
-    for args in ["", "--bin star", &port] {
+    for args in ["--bin hubcast", "--bin star", &port] {
         let session = open_session(page, args);
         page.press("t");
         for (button, line) in [

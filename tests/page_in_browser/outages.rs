@@ -116,7 +116,7 @@ fn check_table(page: &mut Page) {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_timeline_and_the_table_show_each_outage() {
     let page = &mut Page::start();
-    let session = open_session(page, "");
+    let session = open_session(page, "--bin hubcast");
     check_kills(page);
     check_partitions(page);
     check_one_way_cuts(page);

@@ -148,7 +148,7 @@ fn check_protocol(page: &mut Page) {
 pub fn check_play(page: &mut Page) {
     page.resize(WIDE);
     let all_arrive = "PASS: all running nodes have all values";
-    let session = open_session(page, "");
+    let session = open_session(page, "--bin hubcast");
     page.check(
         "play: the page says what to do first",
         "until(() => $('say').textContent === 'Click a node to give it a value.')",
@@ -164,7 +164,7 @@ pub fn check_play(page: &mut Page) {
         "play: the table says when all nodes have it",
         "until(() => /all, \\d+ ms/.test($('values').textContent))",
     );
-    check_saved_story(page, "value", "", all_arrive);
+    check_saved_story(page, "value", "--bin hubcast", all_arrive);
 
     page.press("2");
     drop_message(page, 0, 4);
@@ -175,7 +175,7 @@ pub fn check_play(page: &mut Page) {
         "until(() => / lose n0 n4/.test($('story').value)).then(() =>
            until(() => t > 900 && run.values[4].at(-1).values.includes(12) && valuesOf(4).values.includes(12)))",
     );
-    check_saved_story(page, "lost", "", all_arrive);
+    check_saved_story(page, "lost", "--bin hubcast", all_arrive);
 
     page.click("kill-0");
     page.eval("until(() => isDown(0))");
@@ -185,7 +185,7 @@ pub fn check_play(page: &mut Page) {
         "until(() => [1, 2, 3, 4].every(node => valuesOf(node).values.includes(13)))",
     );
     page.save_viewport("play-dead-hub");
-    check_saved_story(page, "dead-hub", "", all_arrive);
+    check_saved_story(page, "dead-hub", "--bin hubcast", all_arrive);
 
     page.eval("choose('linktool', 'cut')");
     page.click("link-3-4");

@@ -70,7 +70,7 @@ fn play_works_with_a_node_that_times_out_after_one_second() {
 fn play_is_legible_in_a_small_window() {
     let page = &mut Page::start();
     page.resize(LAPTOP);
-    let session = open_session(page, "");
+    let session = open_session(page, "--bin hubcast");
     open_example(page, "A partition", "2842");
     page.check(
         "only the node that is cut off offers to heal",

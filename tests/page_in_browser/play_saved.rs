@@ -88,7 +88,7 @@ fn every_control_of_a_saved_page_does_something() {
     page.check_console();
 
     for (name, story) in [("counter", "nodes 8\n0 add n1 1"), ("no steps", "nodes 3")] {
-        open_export(page, "", story);
+        open_export(page, "--bin hubcast", story);
         page.check(
             &format!("{name}: nothing invites a click on a node or link"),
             "!/Click a (node|link)/.test(document.body.innerText) && !$('svg').querySelector('.tool, .node[role], .link[role]')",

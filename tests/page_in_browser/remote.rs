@@ -93,7 +93,7 @@ fn follow(page: &mut Page, text: &str, title: &str) {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn serve_works_through_a_tunnel_and_a_proxy() {
     let page = &mut Page::start();
-    for run in ["efficient --node-count 5", "test -w echo"] {
+    for run in ["efficient --node-count 5 --bin hubcast", "test -w echo"] {
         let args = format!("{run} --virtual --time-limit 2 --seed 1");
         run_command(0, hubcast(&args));
     }
@@ -129,7 +129,7 @@ fn serve_works_through_a_tunnel_and_a_proxy() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn play_works_through_a_tunnel_and_a_proxy() {
     let page = &mut Page::start();
-    let server = Server::start(hubcast("play -p 0"));
+    let server = Server::start(hubcast("play -p 0 --bin hubcast"));
     for relay in [Relay::Tunnel, Relay::Proxy] {
         let url = relay.start(&server);
         visit(page, &url);

@@ -2,7 +2,7 @@
 
 use crate::page::{NARROW, Page, SCREENS, WIDE};
 
-/// Checks the page that `trace` writes for the default story: the playground, with the recording
+/// Checks the page that `trace` writes for the full node's story: the playground, with the recording
 /// embedded.
 pub fn check_story(page: &mut Page) {
     page.check(
@@ -38,7 +38,7 @@ pub fn check_story(page: &mut Page) {
     page.check(
         "the page names the command that continues the story",
         "all('#source summary')[0].click();
-         $('continue').innerText === './run.sh play --story my.story' || $('continue').innerText",
+         $('continue').innerText === './run.sh play --story my.story --bin hubcast' || $('continue').innerText",
     );
     page.eval("follow('#t=1.5')");
     page.check("a link leads to a moment", "t === 1500 || t");

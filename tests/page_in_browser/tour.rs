@@ -214,7 +214,7 @@ fn undo_returns_to_the_step_before_an_experiment() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn an_action_leaves_the_instant_on_screen_as_it_was() {
     let page = &mut Page::start();
-    for args in ["", "--bin star"] {
+    for args in ["--bin hubcast", "--bin star"] {
         let session = open_session(page, args);
         for action in [
             "toggleLinks(1)",

@@ -172,7 +172,7 @@ fn find_result_fields() -> Names {
 
     let mut fields = Names::new();
     for args in [
-        "efficient --virtual --time-limit 3",
+        "efficient --virtual --time-limit 3 --bin hubcast",
         "crash --virtual --node-count 5",
         "partition --virtual --node-count 5 --bin flood",
         "test -w lin-kv --node-count 1 --rate 100 --time-limit 3 --bin ./forgetful",

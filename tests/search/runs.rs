@@ -45,15 +45,15 @@ pub fn draw(seed: u64) -> String {
     let mut random = Random::new(seed);
     let is_star = random.chance(15);
     let (workload, _) = random.pick(&Name::ALL);
-    let workload = if is_star {
-        "broadcast --bin star"
+    let (workload, node) = if is_star {
+        ("broadcast", "star")
     } else {
-        workload
+        (workload, "hubcast")
     };
 
     let mut args = format!(
-        "test -w {workload} --virtual --seed {seed} --node-count {} --rate {} --time-limit {} \
-         --latency {}",
+        "test -w {workload} --bin {node} --virtual --seed {seed} --node-count {} --rate {} \
+         --time-limit {} --latency {}",
         random.pick(&[1, 2, 3, 3, 5, 5, 7]),
         random.pick(&[5, 10, 20]),
         random.pick(&[5, 10, 20]),

@@ -30,7 +30,7 @@ pub enum Node {
 impl Node {
     pub fn args(self) -> &'static str {
         match self {
-            Node::Full => "",
+            Node::Full => "--bin hubcast",
             Node::Star => "--bin star",
             Node::Flood => "--bin flood",
             Node::DeafStar => "--bin star.rs",

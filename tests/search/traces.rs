@@ -249,7 +249,7 @@ fn traces_are_true_despite_repeats_digests_and_jitter() {
         ("efficient", "--bin star --node-count 5 --time-limit 1"),
         (
             "partition",
-            "--node-count 3 --rate 5 --time-limit 5 --seed 1287",
+            "--bin hubcast --node-count 3 --rate 5 --time-limit 5 --seed 1287",
         ),
         (
             "partition",

@@ -127,7 +127,7 @@ fn args_for(seed: u64) -> &'static str {
     if subject_of(seed) == "star" {
         "--bin star"
     } else {
-        ""
+        "--bin hubcast"
     }
 }
 
@@ -272,7 +272,7 @@ fn play_says_only_what_the_recording_shows() {
     page.resize(WIDE);
 
     let mut tally = Tally::new();
-    for args in ["", "--bin star"] {
+    for args in ["--bin hubcast", "--bin star"] {
         check_session(page, args, seeds(full_or_reduced("300", "72")), &mut tally);
     }
 

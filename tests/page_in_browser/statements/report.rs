@@ -129,22 +129,27 @@ fn draw_virtual_options(seed: u64) -> String {
     let random = &mut Random::new(seed);
     let turn = seed as usize / 4;
     let fault = FAULTS[turn % FAULTS.len()];
-    let (subject, fault) = match (seed % 4, turn % 10) {
+    let (workload, node, fault) = match (seed % 4, turn % 10) {
         // `broadcast` has the other turns, and only `lin-kv` often replies with errors.
-        (0, 0) => ("lin-kv", fault),
-        (0, _) => (Name::ALL[turn % Name::ALL.len()].0, random.pick(&FAULTS)),
-        (1, _) => ("broadcast --bin star", fault),
-        (2, 1..=3) => ("broadcast --bin flood --topology total", fault),
-        (2, 4) => return format!("-w broadcast {LIMITED}"),
+        (0, 0) => ("lin-kv", "hubcast", fault),
+        (0, _) => (
+            Name::ALL[turn % Name::ALL.len()].0,
+            "hubcast",
+            random.pick(&FAULTS),
+        ),
+        (1, _) => ("broadcast", "star", fault),
+        (2, 1..=3) => ("broadcast", "flood --topology total", fault),
+        (2, 4) => return format!("-w broadcast --bin hubcast {LIMITED}"),
         (2, 5 | 6) => return format!("-w broadcast --bin flood --topology line {LIMITED}"),
         (2, 8) => return format!("-w broadcast --hubs 5 --within-ms 1200 {LIMITED}"),
         (2, 9) => (
-            "broadcast --bin star",
+            "broadcast",
+            "star",
             "--nemesis kill --nemesis-kind hub --nemesis-interval 1",
         ),
         // The report has the full node's batches only in a run without faults.
-        (2, _) => (random.pick(&["broadcast", "g-set"]), ""),
-        _ => ("broadcast", fault),
+        (2, _) => (random.pick(&["broadcast", "g-set"]), "hubcast", ""),
+        _ => ("broadcast", "hubcast", fault),
     };
 
     let has_several_hubs = seed % 4 == 3 && turn % 3 == 1;
@@ -159,7 +164,7 @@ fn draw_virtual_options(seed: u64) -> String {
     // Some nodes may have no client, where the workload allows that.
     let clients = if seed % 8 == 3 { "2" } else { "2n" };
     format!(
-        "-w {subject} --virtual --time-limit 10 --rate 15 --node-count {nodes} --latency {latency} \
-         --quirks {quirks} --concurrency {clients} {fault}"
+        "-w {workload} --bin {node} --virtual --time-limit 10 --rate 15 --node-count {nodes} \
+         --latency {latency} --quirks {quirks} --concurrency {clients} {fault}"
     )
 }
