@@ -55,6 +55,7 @@ pages! {
     "../docs/playground.md" => playground
     "../docs/maelstrom.md" => maelstrom
     "../docs/further-reading.md" => further_reading
+    "../docs/changelog.md" => changelog
     "../docs/options.md" => options
     "../docs/journals.md" => journals
     "../docs/replicated-log.md" => replicated_log

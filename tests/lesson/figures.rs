@@ -27,20 +27,14 @@ fn three_nodes() -> Vec<Figure> {
     let kills = "crash --virtual --nemesis kill --nemesis-kind one --time-limit 5 --volatile";
     let challenges = "challenges 3b 3c --virtual";
     let cost = "{messages per operation}, {stable latency, maximum} ms";
-    // Bare `efficient` and `partition` have a column for the star before hubcast's.
-    let second = "{messages per operation#2}, {stable latency, maximum#2} ms";
     let cost_of_3b = "{3b multi-node}, {3b multi-node#3} ms";
     let cost_of_3c = "{3c fault-tolerant}, {3c fault-tolerant#3} ms";
     let lost = "{FAIL:} values lost";
     let lost_in_3c = "{3c: FAIL:} values lost";
     let rows = [
-        (
-            "healthy network",
-            "efficient --virtual",
-            [cost, cost, second],
-        ),
+        ("healthy network", "efficient --virtual", [cost; 3]),
         ("5%", "efficient --loss 0.05 --virtual", [lost, cost, cost]),
-        ("partitions", "partition --virtual", [lost, cost, second]),
+        ("partitions", "partition --virtual", [lost, cost, cost]),
         ("two kills", kills, [lost, lost, "{PASS:} values lost"]),
         ("3b:", challenges, [cost_of_3b; 3]),
         ("3c:", challenges, [lost_in_3c, cost_of_3c, cost_of_3c]),
@@ -89,9 +83,11 @@ fn replicated_log() -> Vec<Figure> {
     figures
 }
 
+/// Adds `--bin`, unless the command runs that node anyway.
 fn select_node(args: &str, node: &str) -> String {
-    match node {
-        "full node" => args.to_owned(),
+    match (node, args.starts_with("crash")) {
+        ("star", false) | ("full node", true) => args.to_owned(),
+        ("full node", false) => format!("{args} --bin hubcast"),
         _ => format!("{args} --bin {node}"),
     }
 }

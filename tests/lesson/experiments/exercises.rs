@@ -1,11 +1,9 @@
 //! The cluster's tests pass the exercises' solutions, and hand over a story for each wrong star.
 
 use std::fs;
-use std::path::Path;
 
 use super::{PAGE, Project, TRAP, edit_link, find_solution};
 use crate::pages::read;
-use crate::processes::{clean_command, empty_dir};
 
 const BACKOFF: &str = "A capped backoff";
 const GO_BACK_N: &str = "Send each value once";
@@ -45,36 +43,18 @@ const WRONG_STARS: [(&str, &str, &str); 11] = [
     ),
 ];
 
-/// The star as `examples` writes it out.
-struct Home(Project);
-
-impl Home {
-    const HUBCAST: &str = env!("CARGO_BIN_EXE_hubcast");
-
-    fn new(name: &str) -> Home {
-        let dir = empty_dir(name);
-        let output = clean_command(Home::HUBCAST)
-            .arg("examples")
-            .arg(&dir)
-            .output();
-        assert!(output.unwrap().status.success());
-        Home(Project(dir.join("star")))
-    }
-
+impl Project {
     /// Runs a test that must fail. Returns what it prints, its story, and what its `trace` prints.
     fn fail(&self, diff: &str, command: &str) -> [String; 3] {
-        let printed = self.0.run(diff, command);
+        let printed = self.run(diff, command);
         let trace = printed.lines().find(|it| it.contains("./run.sh trace "));
         let trace = trace.unwrap_or_else(|| panic!("no story for:\n{diff}\n{printed}"));
 
         let path = trace.split(' ').find(|it| it.ends_with(".story")).unwrap();
-        let story = fs::read_to_string(self.0.0.join(path)).unwrap();
+        let story = fs::read_to_string(self.0.join(path)).unwrap();
         assert!(printed.contains(&story), "{printed}");
 
-        let programs = Path::new(Home::HUBCAST).parent().unwrap().display();
-        let traced = self
-            .0
-            .run(diff, &format!("PATH='{programs}':$PATH {trace}"));
+        let traced = self.run(diff, trace);
         [printed, story, traced]
     }
 }
@@ -103,7 +83,7 @@ fn the_clusters_tests_pass_each_solution() {
 #[test]
 #[ignore = "builds the star's tests for each wrong star: ./run.sh lesson"]
 fn each_wrong_star_leaves_a_short_story_with_a_missing_value() {
-    let home = Home::new("wrong-stars");
+    let home = Project::export("wrong-stars");
     for (title, right, wrong) in WRONG_STARS {
         let diff = find_solution(title).replace(right, wrong);
         let diff = diff.replace("knows_us: bool,", "knows_us: bool, tries: u32,");
@@ -120,10 +100,25 @@ fn each_wrong_star_leaves_a_short_story_with_a_missing_value() {
     }
 }
 
+/// The README's "half a repair".
+#[test]
+#[ignore = "builds the star's tests: ./run.sh lesson"]
+fn only_the_clusters_tests_fail_leaves_that_never_retransmit() {
+    let home = Project::export("half-a-repair");
+    let at_the_hub = "(count > 0 && self.always_batches).then_some(now + RETRANSMIT_AFTER)";
+    let diff = &find_solution("Retransmission").replace("None", at_the_hub);
+
+    let printed = home.run(diff, "./run.sh partition --virtual");
+    assert!(printed.contains("\nPASS: "), "{printed}");
+
+    let [.., traced] = home.fail(diff, "./run.sh test --test star cluster");
+    assert!(traced.contains("\nFAIL: "), "{traced}");
+}
+
 #[test]
 #[ignore = "builds the star's tests: ./run.sh lesson"]
 fn a_panic_shows_its_line_once_and_its_seed_repeats_it() {
-    let home = Home::new("panicking-star");
+    let home = Project::export("panicking-star");
     let diff = &edit_link("self.acked = ack;", "self.acked = ack; assert!(ack < 3);");
 
     let [printed, story, traced] = home.fail(diff, "cargo test cluster::random");
@@ -140,23 +135,21 @@ fn a_panic_shows_its_line_once_and_its_seed_repeats_it() {
 #[test]
 #[ignore = "builds the star's tests: ./run.sh lesson"]
 fn each_failing_test_keeps_its_own_story_and_its_panic() {
-    let home = Home::new("renamed-field");
+    let home = Project::export("renamed-field");
     let diff = &edit_link(r#"("offset", &self.offset),"#, r#"("seq", &self.offset),"#);
 
     let [printed, ..] = home.fail(diff, "cargo test -- cluster a_leaf_sends_a_new_value");
     assert!(printed.contains("ignored: offset is missing"), "{printed}");
     assert_eq!(printed.matches("panicked at").count(), 4 + 1, "{printed}");
-    assert_eq!(
-        home.0.0.join("target/stories").read_dir().unwrap().count(),
-        4
-    );
+    assert_eq!(home.0.join("target/stories").read_dir().unwrap().count(), 4);
 }
 
 #[test]
 #[ignore = "builds the star's tests: ./run.sh lesson"]
 fn the_story_of_a_wrong_read_ends_with_that_read() {
     let diff = "# src/star.rs\n+ self.values.clear();\n  for value in link.receive(now, delta) {";
-    let [_, story, _] = Home::new("forgetful-star").fail(diff, "cargo test cluster::every_fate");
+    let [_, story, _] =
+        Project::export("forgetful-star").fail(diff, "cargo test cluster::every_fate");
     assert!(
         story.contains("0 broadcast n1 500\n1201 read n1\n1201 say "),
         "{story}"
@@ -166,13 +159,13 @@ fn the_story_of_a_wrong_read_ends_with_that_read() {
 #[test]
 #[ignore = "builds the star's tests twice: ./run.sh lesson"]
 fn a_star_that_spins_or_sends_huge_lines_is_stopped() {
-    let home = Home::new("runaway-star");
+    let home = Project::export("runaway-star");
     let spins = &edit_link("self.flush_at = None;", "self.flush_at = Some(now);");
     let padded = r#"("ack", &format!("{:40000}", self.ack)),"#;
     let pads = &edit_link(r#"("ack", &self.ack),"#, padded);
 
     for (diff, reason) in [(spins, " turns in one second"), (pads, " bytes")] {
-        let printed = home.0.run(diff, "cargo test cluster::every_fate");
+        let printed = home.run(diff, "cargo test cluster::every_fate");
         let verdict = printed.lines().find(|it| it.starts_with("failed at "));
         assert!(verdict.is_some_and(|it| it.ends_with(reason)), "{printed}");
     }
@@ -183,7 +176,8 @@ fn a_star_that_spins_or_sends_huge_lines_is_stopped() {
 fn a_sleepless_star_gets_no_pass_and_logs_only_its_replay() {
     let only_new = "if dbg!(end) > self.received { eprintln!(\"new\");";
     let diff = edit_link("if !values.is_empty() {", only_new);
-    let [printed, story, traced] = Home::new("sleepless-star").fail(&diff, "cargo test asleep");
+    let [printed, story, traced] =
+        Project::export("sleepless-star").fail(&diff, "cargo test asleep");
 
     let (_, reason) = story.split_once(" say ").expect(&story);
     assert!(
@@ -203,7 +197,7 @@ fn a_sleepless_star_gets_no_pass_and_logs_only_its_replay() {
 #[test]
 #[ignore = "builds the star's tests three times: ./run.sh lesson"]
 fn a_missing_repeated_or_mistyped_reply_fails() {
-    let home = Home::new("rude-star");
+    let home = Project::export("rude-star");
     let reply = r#"message.reply(out, &self.id, "broadcast_ok", &[]);"#;
 
     for wrong in ["", &reply.repeat(2), &reply.replace("broadcast", "init")] {

@@ -8,7 +8,7 @@
 //!
 //! A history ends when all live nodes hold the same items, because no fault can change that. If
 //! this takes longer than [`LIMIT`] after the last fault, the invariant is violated. The panic then
-//! shows the history with the fewest faults, as a script for `./run.sh trace`.
+//! shows the history with the fewest faults, as a story for `./run.sh trace --bin hubcast`.
 //!
 //! The nodes are guaranteed to survive up to **three faults**: if one is the hub's death, at least
 //! one of its three guards (see `watch.rs`) remains.
