@@ -10,6 +10,7 @@
 //! | [`cpu`], [`backlog`] | the CPU time that processes use, and when they outpace the testbed |
 //! | [`diagnosis`] | crashes, races and stuck goroutines in a node's stderr |
 //! | [`node_log`] | a node's stderr on disk, with the time of each line |
+//! | [`choice`] | which node a command tests |
 //! | [`program`] | whether `--bin` names one of this project's nodes; [`compiler`] builds a source |
 //! | [`intake`] | how far a process has read its stdin |
 //! | [`file_limit`], [`memory_limit`] | what `ulimit -n` and `ulimit -v` mean for a run |

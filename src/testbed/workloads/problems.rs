@@ -1,8 +1,8 @@
 //! A run's problems, one sentence each, grouped by the check that found them.
 //!
 //! Each check enforces either a Maelstrom rule or one of the testbed's stricter rules. The report
-//! decides which of them can fail a run: all of them for hubcast, but only Maelstrom's for other
-//! nodes.
+//! decides which of them can fail a run: all of them in a strict run, and otherwise only
+//! Maelstrom's.
 
 use std::collections::BTreeSet;
 use std::panic::Location;

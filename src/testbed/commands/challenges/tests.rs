@@ -147,18 +147,18 @@ fn with_messages(count: f64, options: &Options) -> Result<RunResult, Failure> {
     })
 }
 
-/// Parses the arguments to `challenges`.
+/// Parses the arguments to `challenges`. Unless they name a node, it is the full node.
 fn parse(args: &str) -> Challenges {
     // An absolute path comes last, and may contain spaces.
     if let Some((others, path)) = args.split_once(" --bin /") {
-        let bin = Some(Program::resolve(format!("/{path}")));
+        let bin = Choice::Program(Program::resolve(format!("/{path}")));
         return Challenges {
             bin,
             ..parse(others)
         };
     }
 
-    match crate::cli::parse_line(&format!("challenges {args}")) {
+    match crate::cli::parse_line(&format!("challenges --bin hubcast {args}")) {
         Ok(crate::cli::Command::Challenges(challenges)) => challenges,
         other => panic!("expected '{args}' to select challenges, but got {other:?}"),
     }
@@ -169,7 +169,7 @@ fn challenges_use_the_documented_options_and_limits() {
     let options = |id: &str| {
         let run = CHALLENGES.iter().find(|run| run.id == id);
         let run = run.unwrap_or_else(|| panic!("challenge {id} should exist"));
-        run.options(&Challenges::default()).unwrap()
+        run.options(&parse("")).unwrap()
     };
     assert_eq!(options("3e").directory(), "challenges/3e");
     assert!(options("3c").has_jepsens_partitions());
@@ -217,6 +217,20 @@ fn describe_settings(options: &Options) -> [String; 7] {
 }
 
 #[test]
+fn by_default_the_star_takes_challenge_3_also_in_a_rerun() {
+    let challenges = Challenges::default();
+    let (text, _) = print_scoreboard(&challenges, None, &mut |run| {
+        let options = run.options(&challenges).unwrap();
+        let star = run.id.starts_with('3').then(Program::built_in_star);
+        assert_eq!(options.nodes.bin, star, "in {}", run.id);
+
+        let result = with_messages(25.0, &options).map(Into::into);
+        Summary::new(&result, notes_width(run.id))
+    });
+    text.assert_contains("./run.sh challenges 1 3e\n");
+}
+
+#[test]
 fn a_footnote_names_the_timed_request_only_if_there_are_others() {
     for (ids, expected) in [
         ("1 2 3a 6a", [0, 0]),
@@ -241,7 +255,7 @@ fn the_scoreboard_lists_every_challenge_and_every_failure() {
         "                 limit                            30     400 ms     600 ms\n",
         "\n1: FAIL: n0 did not answer\n",
         "\nFAIL: 13 of 14 passed\n",
-        "\nrerun:  ./run.sh challenges 1\n",
+        "\nrerun:  ./run.sh challenges 1 --bin hubcast\n",
     ]);
     assert!(
         text.lines().all(|line| line.len() <= 80),
@@ -256,7 +270,7 @@ fn only_failed_challenges_are_rerun() {
     let text = scoreboard("--only 3d,1,3e --virtual", result);
     text.assert_contains("\nFAIL: 2 of 3 passed\n");
     text.assert_contains("passed\n1: FAIL: n0 did not answer\n");
-    text.assert_contains("\nrerun:  ./run.sh challenges 1 --virtual\n");
+    text.assert_contains("\nrerun:  ./run.sh challenges 1 --virtual --bin hubcast\n");
     assert!(parse("1 --virtual").chosen().map(|run| run.id).eq(["1"]));
 }
 
@@ -417,7 +431,7 @@ fn minor_warnings_of_a_failed_run_wait_for_verbose() {
 
 #[test]
 fn an_invalid_run_still_mentions_a_limit_that_it_misses() {
-    let options = CHALLENGES[5].options(&Challenges::default()).unwrap();
+    let options = CHALLENGES[5].options(&parse("")).unwrap();
     let mut counts = Counts::default();
     counts.problems.add("a problem".into());
     let invalid = RunResult {
@@ -506,7 +520,7 @@ fn an_inconclusive_run_is_retried_once_on_its_own() {
     text.assert_contains_all(&[
         "\nINCONCLUSIVE  3d efficient broadcast I          1.25     420 ms     752 ms\n",
         "\nINCONCLUSIVE: 1 of 2 passed, 1 inconclusive\n",
-        "challenges 3d --jobs 3\n",
+        "challenges 3d --jobs 3 --bin hubcast\n",
     ]);
     assert!(
         text.lines().all(|line| line.len() <= 80),
@@ -579,7 +593,7 @@ fn the_topology_reaches_every_run_and_the_rerun_command() {
         assert_eq!(options.nodes.topology, Topology::Tree(4));
         result(options)
     });
-    text.assert_contains("\nrerun:  ./run.sh challenges 1 --topology tree4\n");
+    text.assert_contains("\nrerun:  ./run.sh challenges 1 --topology tree4 --bin hubcast\n");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! `torture --bin`: tries to break a user's node with the built-in [stories].
+//! `torture` for any node but the full one: tries to break it with the built-in [stories].
 //!
 //! It [plays](super::plays) each story, some of them with several random seeds. Then it replays
 //! those that failed, to reach a [verdict](super::verdict).

@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 
 use hubcast::time::Instant;
 
-use super::choice::FULL_NODE;
 use super::file_limit;
 use super::sans_io::{Node, SansIoHost};
 use crate::support::failure::Failure;
@@ -49,7 +48,7 @@ pub fn stepper_around(star: &Path) -> String {
 pub fn check_stars(stepper: &Path, nodes: usize) -> Result<(), Failure> {
     file_limit::check_room_for(nodes).map_err(|failure| {
         Failure::new(format!(
-            "{failure}, or simulate the full node, which needs none: --bin {FULL_NODE}"
+            "{failure}, or simulate the full node, which needs none: --bin hubcast"
         ))
     })?;
     Stepper::start(stepper, &[], 0, None).map(drop)

@@ -218,7 +218,7 @@ mod tests {
         let items = |workload: &str| {
             let mut verdict = Verdict::default();
             verdict.add_stable(7, Mark::default(), None);
-            let options = run_options(&format!("workload {workload}"));
+            let options = run_options(&format!("workload {workload} --bin hubcast"));
             let result = RunResult::new(&options, Counts::default(), verdict);
             likely_items(&result.into(), &[])
         };

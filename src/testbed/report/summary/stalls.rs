@@ -187,7 +187,8 @@ mod tests {
             stalls: (0..5 * count).map(stall).collect(),
             ..Counts::default()
         };
-        RunResult::new(&run_options("partition --time-limit 20"), counts, verdict).into()
+        let options = run_options("partition --bin hubcast --time-limit 20");
+        RunResult::new(&options, counts, verdict).into()
     }
 
     /// The warning for a run with these latencies, whose only value meets a stall of 19 ms.

@@ -228,8 +228,8 @@ fn lww_kv_diverges_only_with_all_quirks() {
             .filter(|reply| reply.iter().any(|(field, _)| *field == "code"))
             .count()
     };
-    assert!((70..130).contains(&misses("--quirks yes")));
-    assert!(misses("--bin node") < 15 && misses("") < 15);
+    assert!((70..130).contains(&misses("--bin hubcast --quirks yes")));
+    assert!(misses("--bin node") < 15 && misses("--bin hubcast") < 15);
 }
 
 #[test]
@@ -246,7 +246,7 @@ fn a_pause_excuses_a_late_reply_except_with_all_quirks() {
 
 #[test]
 fn a_delta_without_values_counts_as_an_ack() {
-    let mut transport = Transport::new(&options(Job::Test, ""));
+    let mut transport = Transport::new(&options(Job::Test, "--bin hubcast"));
     let mut counts = Counts::default();
     for body in [
         r#"{"type":"delta","offset":0,"values":[7],"ack":0}"#,

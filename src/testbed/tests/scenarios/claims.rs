@@ -158,7 +158,7 @@ fn a_run_that_loses_values_still_says_what_the_challenges_need() {
 #[test]
 fn only_the_load_and_the_cluster_can_differ_from_the_challenges() {
     let names = |args: &str| {
-        let differences = parse_run(&format!("efficient {args}")).load_differences();
+        let differences = parse_run(&format!("efficient --bin hubcast {args}")).load_differences();
         Vec::from_iter(differences.into_iter().map(|(name, _)| name))
     };
     for free in [

@@ -315,6 +315,7 @@ fn a_missed_latency_gives_the_waits_for_a_cpu_once() {
 #[test]
 fn a_star_within_a_hop_of_its_limit_gets_a_command_with_quirks() {
     for (args, maximum, is_suggested) in [
+        ("", 700, true),
         ("--bin star", 700, true),
         ("--bin star", 701, false),
         ("--bin star", 599, false),
@@ -340,7 +341,8 @@ fn a_star_within_a_hop_of_its_limit_gets_a_command_with_quirks() {
 
 #[test]
 fn a_failure_too_large_to_explain_says_why_and_names_trace() {
-    let options = parse_run("efficient --virtual --time-limit 1 --node-count 3 --loss 1");
+    let options =
+        parse_run("efficient --virtual --bin hubcast --time-limit 1 --node-count 3 --loss 1");
     let screen = in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
         let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();

@@ -102,7 +102,7 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
                 is_caught,
                 "a node that sends only once should lose values in challenge {id} with seed {seed}"
             );
-            for bin in ["--bin star", ""] {
+            for bin in ["--bin star", "--bin hubcast"] {
                 let correct = run_built_in(&options(bin));
                 let verdict = correct.verdict_line();
                 assert!(
@@ -184,8 +184,8 @@ fn the_last_partition_cuts_off_only_our_own_nodes_hub() {
             .unwrap()
             .kind
     };
-    assert_eq!([kind(""), kind("--bin star")], [Kind::Hub; 2]);
-    assert_eq!(kind("--nemesis-kind one-way"), Kind::OneWay);
+    assert_eq!([kind("--bin hubcast"), kind("--bin star")], [Kind::Hub; 2]);
+    assert_eq!(kind("--bin hubcast --nemesis-kind one-way"), Kind::OneWay);
     assert_eq!(kind("--bin /bin/cat --node-count 3"), Kind::One);
 
     for (job, args) in [(Job::Test, TEST), (Job::Partition, "--nemesis kill")] {
@@ -247,7 +247,8 @@ fn effective_partitions_are_counted_without_a_warning() {
 
 #[test]
 fn partition_count_in_the_verdict_matches_the_table() {
-    let line = "--node-count 5 --rate 5 --time-limit 60 --nemesis partition --nemesis-interval 2";
+    let line = "--bin hubcast --node-count 5 --rate 5 --time-limit 60 --nemesis partition \
+                --nemesis-interval 2";
     let result = run_built_in(&parse(Job::Test, line));
     let text = result.report(Layout {
         is_verbose: false,

@@ -59,7 +59,7 @@ fn types_in_run(workload: Name) -> Types {
     options.nodes.count = 3;
     options.load.time_limit = Duration::from_secs(10);
     options.virtual_time = true;
-    let options = options.with(&[]).unwrap();
+    let options = options.with(&["--bin=hubcast".into()]).unwrap();
     let recording = in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
         let (_, mut recording) =

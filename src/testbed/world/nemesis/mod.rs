@@ -413,7 +413,7 @@ mod tests {
             ("workload broadcast", [0.5, 1.0, 1.5]),
             ("partition", [0.5, 1.0, 1.5]),
         ] {
-            let line = format!("{command} --nemesis partition --nemesis-interval 1");
+            let line = format!("{command} --bin hubcast --nemesis partition --nemesis-interval 1");
             let mut nemesis = crate::cli::run_options(&line).create_nemesis(1);
             let mut pauses: Vec<Duration> = (0..10_000).map(|_| nemesis.draw_pause()).collect();
             pauses.sort();
