@@ -8,14 +8,6 @@ pub trait Text: AsRef<str> {
         Vec::from_iter(self.as_ref().split_whitespace()).join(" ")
     }
 
-    /// A command's stderr before its last line, which must say whose node ran.
-    #[track_caller]
-    fn before_note(&self) -> String {
-        let mut lines = Vec::from_iter(self.as_ref().split_inclusive('\n'));
-        lines.pop().unwrap_or_default().assert_contains("--bin");
-        lines.concat()
-    }
-
     #[track_caller]
     fn assert_contains(&self, part: &str) {
         let text = self.as_ref();

@@ -133,7 +133,7 @@ fn trace_suggests_no_run_that_it_cannot_trace() {
     let dir = empty_dir("untraceable");
     write_script(&dir.join("node"), &shell_node("*) exit 1 ;;"));
     run_command(1, testbed(&dir, "test -w broadcast --bin ./node"));
-    let screen = run_command(0, testbed(&dir, "trace")).stdout;
+    let screen = run_command(0, testbed(&dir, "trace --bin hubcast")).stdout;
     screen.assert_lacks("your latest run");
 }
 

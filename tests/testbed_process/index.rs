@@ -54,9 +54,9 @@ fn a_story_is_finished_or_has_the_verdict_of_the_terminal() {
         fs::write(dir.join("b.story"), format!("expect all\n{lossy}")).unwrap();
 
         for (status, command, node, shown) in [
-            (0, "trace a.story", ">hubcast,", ">finished<"),
+            (0, "trace a.story --bin hubcast", ">hubcast,", ">finished<"),
             (0, "trace a.story --bin flood", ">flood,", ">finished<"),
-            (0, "trace b.story", ">hubcast,", ">PASS<"),
+            (0, "trace b.story --bin hubcast", ">hubcast,", ">PASS<"),
             (1, "trace b.story --bin flood", ">flood,", ">FAIL<"),
         ] {
             run_command(status, launch(&dir, command));

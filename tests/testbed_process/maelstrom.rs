@@ -13,9 +13,9 @@ cat > store/latest/results.edn <<'END'
 END
 "#;
 
-/// Returns the command `testbed ARGS` with this script as Maelstrom.
+/// Returns the command `testbed ARGS` for the full node, with this script as Maelstrom.
 fn testbed_with_maelstrom(name: &str, args: &str, script: &str) -> Command {
-    let mut command = testbed(&empty_dir(name), args);
+    let mut command = testbed(&empty_dir(name), &format!("{args} --bin hubcast"));
     command.env("MAELSTROM", write_bin(name, script));
     command
 }
@@ -56,10 +56,13 @@ fn reports_a_crashed_or_missing_maelstrom() {
     let stderr = run_on_stub(1, "no-results", "efficient", script).stderr;
     stderr.assert_contains("produced no results (exit status: 255)");
     stderr.assert_contains("No such workload");
-    let mut command = testbed(&empty_dir("no-results"), "efficient");
+    let mut command = testbed(&empty_dir("no-results"), "efficient --bin hubcast");
     let stderr = output(command.env("MAELSTROM", "maelstrom/maelstrom")).stderr;
     stderr.assert_contains("cannot use MAELSTROM=maelstrom/maelstrom (");
-    let mut command = testbed(&empty_dir("no-results"), "efficient --maelstrom");
+    let mut command = testbed(
+        &empty_dir("no-results"),
+        "efficient --maelstrom --bin hubcast",
+    );
     let stderr = run_command(1, command.env("PATH", "/nowhere")).stderr;
     stderr.assert_contains("Maelstrom was not found: unpack");
 }
@@ -162,7 +165,11 @@ printf '\377\n'"#;
 fn nodes_without_a_client_are_initialised_but_get_no_operations() {
     for workload in ["echo", "broadcast", "g-counter", "kafka", "txn-list-append"] {
         let args = "--virtual --node-count 3 --concurrency 2 --latency 10 --time-limit 4";
-        run(0, "few-clients", &format!("test -w {workload} {args}"));
+        run(
+            0,
+            "few-clients",
+            &format!("test -w {workload} {args} --bin hubcast"),
+        );
         let file = |name| read(&format!("few-clients/target/runs/test-{workload}/{name}"));
         file("messages.jsonl").assert_contains(r#""node_id":"n2""#);
         let history = file("history.jsonl");
@@ -174,7 +181,9 @@ fn nodes_without_a_client_are_initialised_but_get_no_operations() {
 #[test]
 fn custom_node_names_are_used_for_nodes_and_their_logs() {
     for time in ["--virtual", "--quiet 3"] {
-        let args = format!("test -wbroadcast --nodes a,c,db-1 --time-limit 1 --rate 20 {time}");
+        let args = format!(
+            "test -wbroadcast --nodes a,c,db-1 --time-limit 1 --rate 20 {time} --bin hubcast"
+        );
         run(0, "names", &args);
         let file = |name: &str| read(&format!("names/target/runs/test-broadcast/{name}"));
         file("messages.jsonl").assert_contains(r#""node_id":"c","node_ids":["a","c","db-1"]"#);
@@ -198,12 +207,18 @@ fn the_maelstrom_variable_may_point_to_hubcast_itself() {
 }
 
 #[test]
+fn a_virtual_run_ignores_the_maelstrom_variable() {
+    let args = "partition --virtual --node-count 2 --time-limit 1";
+    run_on_stub(0, "ignored-variable", args, "exit 1");
+}
+
+#[test]
 fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
     let dir = empty_dir("link");
     let link = dir.join("maelstrom");
     std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_hubcast"), &link).unwrap();
     let mut command = clean_command(&link);
-    let args = "test -w broadcast --virtual --node-count 5 --rate 10 --time-limit 2";
+    let args = "test -w broadcast --virtual --node-count 5 --rate 10 --time-limit 2 --bin hubcast";
     command.args(args.split(' ')).current_dir(&dir);
     let stdout = run_command(0, command).stdout;
     stdout.assert_ends_with("Everything looks good! ヽ(‘ー`)ノ\n");
@@ -225,7 +240,7 @@ fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
 
 #[test]
 fn jepsen_log_and_history_txt_have_the_operations_and_the_faults() {
-    let args = "test -w broadcast --virtual --time-limit 6 --nemesis partition";
+    let args = "test -w broadcast --virtual --time-limit 6 --nemesis partition --bin hubcast";
     run(0, "nemesis-ops", args);
     let file = |name| read(&format!("nemesis-ops/target/runs/test-broadcast/{name}"));
 
@@ -330,7 +345,8 @@ fn a_counters_errors_are_its_impossible_final_reads() {
 #[test]
 fn final_reads_are_marked_where_maelstrom_marks_them() {
     for (workload, marked_ops) in [("broadcast", 4), ("pn-counter", 4), ("g-set", 0)] {
-        let args = format!("test -w {workload} --virtual --node-count 2 --time-limit 2");
+        let args =
+            format!("test -w {workload} --virtual --node-count 2 --time-limit 2 --bin hubcast");
         run(0, "final-reads", &args);
         let history = read(&format!(
             "final-reads/target/runs/test-{workload}/history.edn"
@@ -388,7 +404,7 @@ fn a_missed_limit_is_inconclusive_if_maelstrom_fell_short_of_the_load() {
 
 #[test]
 fn runs_on_maelstrom_are_listed_with_their_figures() {
-    let mut command = installed(&empty_dir("jvm-listed"), "efficient");
+    let mut command = installed(&empty_dir("jvm-listed"), "efficient --bin hubcast");
     command.env("MAELSTROM", write_bin("jvm-listed", MAELSTROM));
     run_command(0, command);
     let list = read("jvm-listed/store/index.html");
@@ -483,18 +499,15 @@ fn logging_options_work_on_maelstrom() {
 echo 'INFO [12:00] n0 stdout - maelstrom.net :send #maelstrom.net.message.Message{:src "n0"}'"#;
     let args = "efficient --log-stderr --log-net-send";
     let stderr = run_on_stub(0, "jvm-logs", args, &format!("{log}{MAELSTROM}")).stderr;
-    assert_eq!(
-        stderr.before_note(),
-        "n0: hello\nnet: send {\"src\":\"n0\"}\n"
-    );
+    assert_eq!(stderr, "n0: hello\nnet: send {\"src\":\"n0\"}\n");
 }
 
 #[test]
 fn trace_and_picture_point_to_maelstroms_own_files() {
     // The second run reuses the directory of the first, whose recording must not be traced.
     let dir = empty_dir("jvm-trace");
-    run_command(0, testbed(&dir, "challenges 3a --virtual"));
-    let mut command = testbed(&dir, "challenges 3a");
+    run_command(0, testbed(&dir, "challenges 3a --virtual --bin hubcast"));
+    let mut command = testbed(&dir, "challenges 3a --bin hubcast");
     command.env("MAELSTROM", write_bin("jvm-trace", MAELSTROM));
     run_command(0, command)
         .stdout

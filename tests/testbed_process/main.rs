@@ -8,8 +8,8 @@ mod test_size;
 mod text;
 
 mod blame;
-mod both_nodes;
 mod broken_stars;
+mod default_node;
 mod explanations;
 mod facts;
 mod faulty_nodes;

@@ -8,7 +8,12 @@ use crate::*;
 
 #[test]
 fn a_small_run_passes_and_writes_its_files() {
-    let stdout = run(0, "small", &format!("efficient --node-count 5 {SHORT}")).stdout;
+    let stdout = run(
+        0,
+        "small",
+        &format!("efficient --node-count 5 {SHORT} --bin hubcast"),
+    )
+    .stdout;
     // On a busy machine, stalls can push a real run past its latency limit.
     let verdicts = ["\nPASS: ", "\nINCONCLUSIVE: "];
     assert!(
@@ -60,7 +65,7 @@ fn star_needs_under_two_messages_per_value() {
 #[ignore = "slow: ./run.sh test-long"]
 fn reports_the_latency_target_on_slow_nodes_and_networks() {
     let target = |args: &str| {
-        let args = format!("efficient --verbose --virtual --node-count 25 {args}");
+        let args = format!("efficient --verbose --virtual --node-count 25 --bin hubcast {args}");
         let stdout = run(0, "promise", &args).stdout;
         let (_, row) = stdout.split_once("\nlatency target").unwrap();
         row.trim_start().to_owned()
@@ -79,7 +84,9 @@ fn reports_the_latency_target_on_slow_nodes_and_networks() {
 #[ignore = "slow: ./run.sh test-long"]
 fn the_seed_determines_the_messages_in_a_virtual_run() {
     let messages = |name: &str, seed: u64| {
-        let args = format!("partition --virtual --loss 0.05 --latency-dist uniform --seed {seed}");
+        let args = format!(
+            "partition --virtual --loss 0.05 --latency-dist uniform --seed {seed} --bin hubcast"
+        );
         run(0, name, &args);
         read(&format!("{name}/target/runs/partition/messages.jsonl"))
     };
@@ -92,7 +99,7 @@ fn the_seed_determines_the_messages_in_a_virtual_run() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_shows_recovery_per_fault_kind_and_the_median() {
-    let stdout = run(0, "several", "partition --virtual --verbose").stdout;
+    let stdout = run(0, "several", "partition --virtual --verbose --bin hubcast").stdout;
     let rows: Vec<&str> = stdout
         .lines()
         .skip_while(|line| !line.starts_with("partition  "))
@@ -124,7 +131,7 @@ fn partition_shows_recovery_per_fault_kind_and_the_median() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn counts_values_that_spread_within_a_long_partition() {
-    let args = "partition --virtual --nemesis-kind one --nemesis-interval 8 --seed 8 --verbose";
+    let args = "partition --virtual --nemesis-kind one --nemesis-interval 8 --seed 8 --verbose --bin hubcast";
     let stdout = run(0, "spread", args).stdout;
     let row = stdout.lines().find(|line| line.starts_with("one  "));
     let cells: Vec<&str> = row.unwrap().split_whitespace().collect();
@@ -210,7 +217,7 @@ fn reports_fit_80_columns() {
             "the report should fit 80 columns:\n{stdout}"
         );
     };
-    check(0, "efficient --verbose --time-limit 3");
+    check(0, "efficient --verbose --time-limit 3 --bin hubcast");
     check(0, "crash --verbose --nemesis-interval 8");
     check(0, "workload kafka --verbose");
     check(1, "efficient --time-limit 3 --bin flood");
@@ -224,43 +231,47 @@ fn a_passing_efficient_run_prints_a_short_summary() {
     assert_eq!(
         stdout,
         "\
-broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 1)
-columns: star is the minimal node, hubcast is the full node
+broadcast: 25 nodes running star, 100 ms latency,
+  100 ops/s for 20 s (simulated, seed 1)
 
-                             star     hubcast      3d limit        3e limit
-messages per operation       1.70        1.66      30    ok        20    ok
-stable latency, median     304 ms      277 ms     400 ms ok      1000 ms ok
-stable latency, maximum    390 ms      392 ms     600 ms ok      2000 ms ok
-bytes per operation           283         280
+                           result      3d limit        3e limit
+messages per operation       1.70      30    ok        20    ok
+stable latency, median     304 ms     400 ms ok      1000 ms ok
+stable latency, maximum    390 ms     600 ms ok      2000 ms ok
+bytes per operation           283
 
-star:    976 broadcasts, 1031 reads, 3412 messages between nodes
-hubcast: 976 broadcasts, 1031 reads, 3340 messages between nodes
+976 broadcasts, 1031 reads, 3412 messages between nodes
 
 PASS: meets 3d and 3e; no values lost
-      this holds for both nodes
-report: target/runs/efficient-star/report.html
-        target/runs/efficient/report.html
+report: target/runs/efficient/report.html
 "
     );
-    let stdout = run(0, "short", "efficient --virtual --verbose").stdout;
+
+    let stdout = run(0, "short", "efficient --virtual --verbose --bin hubcast").stdout;
     let (details, _) = stdout.split_once("\nPASS: ").unwrap();
+    details.assert_contains_all(&["1.66", "277 ms", "392 ms", "3340 messages"]);
     details.assert_contains_all(&["link counters: ", "median reply", " star "]);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_keeps_the_rows_that_scripts_read() {
-    let stdout = run(0, "nothing-lost", "partition --virtual").stdout;
-    for line in [
-        "messages per operation       1.67        2.43",
-        "stable latency, median     540 ms      544 ms",
-        "stable latency, maximum   3459 ms     3208 ms",
-        "PASS: no values lost; all 976 reached all 25 nodes despite 5 partitions",
-    ] {
-        assert!(
-            stdout.lines().any(|each| each == line),
-            "expected the line {line:?} in:\n{stdout}"
-        );
+    for (node, messages, median, maximum) in
+        [("star", 1.67, 540, 3459), ("hubcast", 2.43, 544, 3208)]
+    {
+        let args = format!("partition --virtual --bin {node}");
+        let stdout = run(0, "nothing-lost", &args).stdout;
+        stdout.assert_contains_all(&[
+            &format!("\nmessages per operation       {messages}\n"),
+            &format!("\nstable latency, median     {median} ms\n"),
+            &format!("\nstable latency, maximum   {maximum} ms\n"),
+            "\nPASS: no values lost; all 976 reached all 25 nodes despite 5 partitions\n",
+        ]);
+
+        let (_, row) = stdout.split_once("\nmessages retransmitted").unwrap();
+        let count = row.split_whitespace().next().unwrap();
+        read("nothing-lost/target/runs/partition/results.json")
+            .assert_contains(&format!(r#""retransmitted":{count},"#));
     }
 }
 
@@ -272,7 +283,12 @@ fn challenges_prints_a_row_and_writes_files_per_challenge() {
     ];
     // The documentation tests run them all anyway.
     let (only, ids) = crate::test_size::full_or_reduced(("", &all[..]), (" --only 3", &all[2..7]));
-    let stdout = run(0, "challenges", &format!("challenges --virtual{only}")).stdout;
+    let stdout = run(
+        0,
+        "challenges",
+        &format!("challenges --virtual{only} --bin hubcast"),
+    )
+    .stdout;
     stdout.assert_contains(&format!("\nPASS: {0} of {0} passed\n", ids.len()));
     for id in ids {
         stdout.assert_contains(&format!("\nPASS          {id} "));
@@ -280,7 +296,7 @@ fn challenges_prints_a_row_and_writes_files_per_challenge() {
     stdout.assert_contains("\nPASS          3e-partition (validity only) ");
     let read = |name: &str| read(&format!("challenges/target/runs/challenges/{name}"));
     read("3d/results.json").assert_contains(r#""limits":{"3d":true}"#);
-    let command = "testbed challenges --only 3c --virtual --seed 1";
+    let command = "testbed challenges --only 3c --virtual --bin hubcast --seed 1";
     assert!(read("3c/report.html").contains(command));
 }
 

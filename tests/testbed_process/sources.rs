@@ -21,7 +21,7 @@ pub mod own {
 }
 "#;
 
-/// The star's project, in a path with a space.
+/// The star's project, moved away from the other examples, in a path with a space.
 struct Home(PathBuf);
 
 impl Home {
@@ -29,7 +29,9 @@ impl Home {
         let dir = empty_dir(&format!("at home-{name}"));
         run_command(0, installed(&dir, "examples lesson"));
         fs::create_dir(dir.join("tmp")).unwrap();
-        Home(dir.join("lesson/star"))
+
+        fs::rename(dir.join("lesson/star"), dir.join("my star")).unwrap();
+        Home(dir.join("my star"))
     }
 
     fn edit(&self, old: &str, new: &str) {
@@ -42,7 +44,16 @@ impl Home {
 
     fn command(&self, args: &str) -> Command {
         let mut command = installed(&self.0, args);
-        command.env("TMPDIR", self.0.join("../../tmp"));
+        command.env("TMPDIR", self.0.join("../tmp"));
+        command
+    }
+
+    /// The command `SCRIPT ARGS`, typed in the subdirectory `place`, with hubcast installed.
+    fn run_sh(&self, place: &str, script: &str, args: &str) -> Command {
+        let installed = Path::new(env!("CARGO_BIN_EXE_hubcast")).parent().unwrap();
+        let path = format!("{}:{}", installed.display(), std::env::var("PATH").unwrap());
+        let mut command = as_typed(clean_command(script), script, &self.0.join(place), args);
+        command.env("PATH", path);
         command
     }
 
@@ -55,7 +66,7 @@ impl Home {
     }
 
     fn count_builds(&self) -> usize {
-        fs::read_dir(self.0.join("../../tmp")).unwrap().count()
+        fs::read_dir(self.0.join("../tmp")).unwrap().count()
     }
 
     /// Runs a shell script here, with `hubcast` as `$0`.
@@ -67,66 +78,121 @@ impl Home {
 }
 
 #[test]
-fn run_sh_at_home_passes_on_its_own_star_from_any_directory() {
+fn run_sh_at_home_gives_only_its_own_tests_to_cargo() {
     let home = Home::new("run-sh");
-    for program in ["hubcast", "cargo"] {
-        write_script(
-            &home.0.join("..").join(program),
-            r#"printf '%s|' "${0##*/}" "$@""#,
-        );
-    }
-    fs::rename(&home.0, home.0.with_file_name("my star")).unwrap();
+    let tools = empty_dir("at home-tools");
+    let echo = r#"printf '%s|' "${PWD##*/}" "${0##*/}" "$@""#;
+    let hubcast = quote(env!("CARGO_BIN_EXE_hubcast"));
+    let help = format!(r#"[ "$*" = 'help options' ] && exec {hubcast} "$@""#);
+    write_script(&tools.join("cargo"), echo);
+    write_script(&tools.join("hubcast"), &format!("{help}\n{echo}"));
+
     std::os::unix::fs::symlink("my star/run.sh", home.0.with_file_name("link")).unwrap();
-    let run = |path: &str, args: &str| {
-        let script = format!("PATH={path} ./link {args}");
-        output(shell(&script, "sh").current_dir(home.0.parent().unwrap()))
+    let run = |script, path: &str, args| output(home.run_sh("..", script, args).env("PATH", path));
+    let path = format!("{}:{}", tools.display(), std::env::var("PATH").unwrap());
+    for (program, args) in [
+        ("cargo", "test"),
+        ("cargo", "test --test star cluster --quiet -- --nocapture"),
+        ("hubcast", "test -w echo"),
+        ("hubcast", "test --bin=star"),
+        ("hubcast", "test --time-limit 3"),
+        ("hubcast", "serve"),
+        ("hubcast", "crash --bin ./a -- --bin star"),
+        ("hubcast", "play src/lesson/stories/lost.story"),
+    ] {
+        let expected = format!("my star|{program}|{}|", args.replace(' ', "|"));
+        assert_eq!(run("./link", &path, args).stdout, expected);
+    }
+
+    let exited = run("my star/run.sh", "/nowhere", "trace").with_status(127);
+    exited.stderr.assert_contains("cargo install");
+}
+
+#[test]
+fn the_project_stands_alone() {
+    let home = Home::new("alone");
+    fs::remove_dir_all(home.0.with_file_name("lesson")).unwrap();
+    let run = |args| run_command(0, home.run_sh(".", "./run.sh", args)).stdout;
+
+    run("help trace").assert_contains("Usage: ./run.sh trace");
+    run("trace src/lesson/stories/port.story").assert_starts_with("node: star.rs\n");
+    for file in ["src/star.py", "src/lesson/take-the-star-apart.md"] {
+        let [copy, original] = [&home.0, &root()].map(|dir| fs::read(dir.join(file)).unwrap());
+        assert!(copy == original, "{file} should be a copy");
+    }
+}
+
+#[test]
+fn a_star_without_retransmission_fails_however_it_is_called() {
+    let home = Home::new("no-timer");
+    home.edit(TIMER, "self.retransmit_at = None;");
+
+    let here = |args| home.run_sh(".", "./run.sh", args);
+    let elsewhere = |args| home.run_sh("tests", "../run.sh", args);
+    let trace = "trace src/lesson/stories/port.story";
+    for (mut command, run) in [
+        (here("partition --virtual --node-count 5"), "latest"),
+        (elsewhere("challenges 3c --virtual"), "latest/3c"),
+        (elsewhere(trace), "trace/latest"),
+        (home.command(trace), "trace/latest"),
+        (home.command(&format!("{trace} --bin star")), "trace/latest"),
+    ] {
+        let stdout = run_command(1, &mut command).stdout;
+        stdout.lines().next().unwrap().assert_contains(" star.rs");
+
+        let store = command.get_current_dir().unwrap().join("store");
+        let results = fs::read_to_string(store.join(run).join("results.json")).unwrap();
+        results.assert_contains_all(&[r#"star.rs","#, r#""verdict":"FAIL""#]);
+    }
+}
+
+#[test]
+fn a_star_has_the_same_rules_installed_and_as_a_source() {
+    let home = Home::new("rules");
+    let run = |place: &str, args: &str| {
+        let dir = home.0.join(place);
+        run_command(
+            1,
+            installed(&dir, &format!("efficient --node-count 2 {args}")),
+        );
+        fs::read_to_string(dir.join("store/latest/results.json")).unwrap()
     };
 
-    for (typed, expected) in [
-        ("efficient --seed 2", "efficient|--bin|STAR|--seed|2"),
-        ("partition --bin star", "partition|--bin|STAR"),
-        ("partition --bin=star", "partition|--bin=STAR"),
-        (
-            "crash --bin ./a -- --bin star",
-            "crash|--bin|./a|--|--bin|star",
-        ),
-        ("play src/lesson/stories/a", "play|--bin|STAR|my star/../a"),
-        ("trace one.story", "trace|--bin|STAR|one.story"),
-        ("trace", "trace|--bin|STAR"),
-        ("trace -6", "trace|-6"),
-        ("test -w echo", "test|--bin|STAR|-w|echo"),
-    ] {
-        let expected = format!("hubcast|{expected}|").replace("STAR", "my star/src/star.rs");
-        assert_eq!(run(r#""$PWD:$PATH""#, typed).stdout, expected);
+    for (place, program) in [("..", "star"), (".", "star.rs")] {
+        // Maelstrom's rules would allow the requests that time out during a pause.
+        let pauses = "--virtual --nemesis pause --nemesis-interval 6 --time-limit 30 --rate 3";
+        let results = run(place, pauses);
+        results.assert_contains_all(&[&format!("{program}\","), r#""valid":false"#]);
+        results.assert_contains_all(&[r#""lost":[]"#, r#""stricter":[]"#]);
+
+        // With quirks, requests would queue behind the first delta, and time out.
+        let results = run(place, "--latency 60000 --time-limit 1 --quiet 0");
+        results.assert_contains(r#""timeouts":0,"#);
+        results.assert_lacks(r#""delta":0,"#);
     }
-    let tested = run(r#""$PWD:$PATH""#, "test cluster").stdout;
-    assert_eq!(
-        tested,
-        "cargo|test|--manifest-path|my star/Cargo.toml|cluster|"
-    );
-    run("/nowhere", "trace")
-        .with_status(127)
-        .stderr
-        .assert_contains("cargo install");
 }
 
 #[test]
 fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
     let home = Home::new("experiment");
     let partition = "partition --virtual --node-count 3 --rate 20 --time-limit 5 --bin";
-    let messages = || fs::read(home.0.join("store/latest/messages.jsonl")).unwrap();
+    let messages = |dir: &Path| fs::read(dir.join("store/latest/messages.jsonl")).unwrap();
 
-    home.run(0, &format!("{partition} star"));
-    let of_installed = messages();
+    let outside = home.0.parent().unwrap();
+    run_command(0, installed(outside, &format!("{partition} star")));
     home.run(0, &format!("{partition} src/star.rs"));
-    assert!(messages() == of_installed, "a copy should run as our star");
+    assert!(
+        messages(&home.0) == messages(outside),
+        "a copy should run as our star"
+    );
 
     home.edit(TIMER, "self.retransmit_at = None;");
     fs::rename(home.0.join("src/star.rs"), home.0.join("src/my node.rs")).unwrap();
+    let sources = files::list_visible(home.0.join("src"));
     let failed = home.run(1, &format!("{partition} 'src/my node.rs'"));
     failed.stdout.assert_contains(" lost");
     assert_eq!(failed.stderr.matches("--> src/star/link.rs:").count(), 1);
-    assert_eq!(files::list_visible(home.0.join("src")).len(), 2);
+    assert_eq!(files::list_visible(home.0.join("src")), sources);
 }
 
 #[test]
@@ -285,7 +351,7 @@ fn child_runs_share_the_commands_build() {
 #[ignore = "slow: ./run.sh test-long"]
 fn any_other_source_runs_in_real_time() {
     let home = Home::new("other");
-    let args = format!("test -w broadcast --node-count 1 {SHORT} --bin ../01-alone.rs");
+    let args = format!("test -w broadcast --node-count 1 {SHORT} --bin ../lesson/01-alone.rs");
     home.run(0, &args);
     let stderr = home.run(2, &format!("{args} --virtual")).stderr;
     stderr.assert_contains("leave --virtual out");
@@ -328,16 +394,16 @@ fn an_extended_project_passes_its_tests_and_is_not_the_installed_star() {
     let readme = fs::read_to_string(home.0.join("README.md")).unwrap();
     let (_, rest) = readme.split_once("```rust\n").unwrap();
     let (echo, rest) = rest.split_once("```").unwrap();
-    let check = rest.lines().find_map(|it| it.strip_prefix("hubcast "));
+    let check = rest.lines().find_map(|it| it.strip_prefix("./run.sh "));
     home.edit(r#""read" =>"#, &format!(r#"{echo} "read" =>"#));
-    home.run(0, check.unwrap());
+    run_command(0, home.run_sh(".", "./run.sh", check.unwrap()));
 
     let cargo = "cargo test --target-dir target && cargo clippy --all-targets -- -D warnings";
     home.shell(cargo).stdout.assert_contains("tests::cluster::");
 
     home.run(2, "efficient --virtual --bin target/debug/star");
     let args = format!("efficient --node-count 2 {SHORT} --bin target/debug/star");
-    home.run(0, &args).stderr.assert_lacks("installed");
+    home.run(0, &args).stdout.assert_lacks("installed");
 }
 
 /// Makes the star a counter. Each increment spreads as a unique string that ends in its amount.

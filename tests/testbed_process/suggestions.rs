@@ -78,7 +78,7 @@ fn the_check_finds_missing_paths_and_invalid_commands() {
     let reader = Reader::of(&installed(&dir, "trace ./typed")).unwrap();
     for (screen, problems) in [
         ("report: store/trace/latest/report.html", 0),
-        ("        store/trace/latest-star/report.html", 1),
+        ("        store/trace/latest-gone/report.html", 1),
         ("reports: store/*/latest/report.html store/*/report.html", 1),
         ("(kept in target/runs/trace).", 1),
         ("no /its/file, and no ./typed", 0),
@@ -139,7 +139,7 @@ fn the_commands_that_replay_a_tortured_story_work() {
 fn the_commands_that_start_a_run_work() {
     for user in User::both("suggested-run") {
         let screen = user.follow(0, &user.run(2, "trace 6"), "efficient");
-        screen.assert_contains("-star/report.html");
+        screen.assert_contains("/report.html");
 
         let screen = user.run(1, "challenges 3a 3c --virtual --bin flood");
         user.follow(0, &screen, "trace ");

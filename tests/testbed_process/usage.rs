@@ -2,7 +2,7 @@
 
 use crate::*;
 
-const BRIEF: &str = "efficient --virtual --time-limit 1 --node-count 2";
+const BRIEF: &str = "efficient --virtual --time-limit 1 --node-count 2 --bin hubcast";
 
 #[test]
 fn bad_usage_exits_with_status_2_and_lists_the_valid_values() {
@@ -71,10 +71,11 @@ fn suggests_a_fix_when_a_program_fails_to_start() {
 #[test]
 fn a_concurrent_run_is_rejected_and_a_killed_run_leaves_no_lock() {
     let dir = empty_dir("twice");
-    let mut first = spawn_with_pipes(testbed(&dir, "efficient --node-count 3 --time-limit 3600"));
+    let endless = "efficient --node-count 3 --time-limit 3600 --bin hubcast";
+    let mut first = spawn_with_pipes(testbed(&dir, endless));
     let log = dir.join("target/runs/efficient/node-logs/n2.log");
     wait_until(|| log.exists());
-    let stderr = run_command(1, testbed(&dir, "efficient --virtual")).stderr;
+    let stderr = run_command(1, testbed(&dir, BRIEF)).stderr;
     stderr.assert_contains("'efficient' is already running here");
     // A different command has its own files.
     run_command(0, testbed(&dir, "workload echo --virtual --time-limit 1"));

@@ -54,7 +54,7 @@ fn a_late_reply_after_a_pause_silences_a_node_in_quirks_mode() {
     let report = |fault: &str, quirks: &str| {
         let args = format!(
             "workload broadcast --virtual --node-count 2 --time-limit 30 --rate 3 \
-             --nemesis {fault} --nemesis-interval 6 --seed 1 {quirks}"
+             --nemesis {fault} --nemesis-interval 6 --seed 1 --bin hubcast {quirks}"
         );
         output(testbed(&empty_dir("late"), &args))
             .stdout
@@ -87,7 +87,7 @@ fn test_count_repeats_the_run_with_new_seeds_until_one_fails() {
     let passes = stdout.matches("\nPASS: ").count();
     assert_eq!(passes, 3, "all three runs should pass:\n{stdout}");
     // This fails, because no value is sent and so none becomes stable.
-    let args = format!("test -w broadcast --rate 0 {args}");
+    let args = format!("test -w broadcast --rate 0 {args} --bin hubcast");
     let stdout = run(1, "test-count", &args).stdout;
     stdout.assert_contains("run 1 of 3\n");
     stdout.assert_lacks("run 2 of 3\n");
