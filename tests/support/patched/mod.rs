@@ -134,7 +134,8 @@ impl Copy {
         let output = command.output().unwrap();
         // "FAIL: run 7 of 2000, seed 7: at 1.2 s: why"
         let report = String::from_utf8_lossy(&output.stdout);
-        let first = report.lines().next().unwrap_or_default();
+        let verdict = report.lines().find(|line| line.starts_with("FAIL"));
+        let first = verdict.unwrap_or_default();
         let run = first
             .split_whitespace()
             .nth(2)
