@@ -37,7 +37,7 @@ is_run_of_a_node() (
         name=${argument%%=*}
         case $name in
         --bin | --quiet | --verbose) ;; # Both have these.
-        -w* | -n* | --node* | --within-ms | --hubs | --data-dir | --log | --accidents) return 0 ;;
+        -w* | -n* | --node* | --within-ms | --hubs | --data-dir | --log) return 0 ;;
         --?*) grep -qE "^  (-., )?$name( |\$)" src/testbed/cli/run-options.txt && return 0 ;;
         esac
     done

@@ -42,13 +42,8 @@ impl Spec {
     }
 }
 
-/// Looks up an option by either of its names. `--accidents` is an older name of `--quirks`.
+/// Looks up an option by either of its names.
 pub fn find_option(specs: &[Spec], name: &str) -> Option<Spec> {
-    let name = if name == "--accidents" {
-        "--quirks"
-    } else {
-        name
-    };
     let has_name = |spec: &Spec| spec.long == name || spec.short == Some(name);
     specs.iter().copied().find(has_name)
 }

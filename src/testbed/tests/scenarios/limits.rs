@@ -319,7 +319,7 @@ fn a_star_within_a_hop_of_its_limit_gets_a_command_with_quirks() {
         ("--bin star", 700, true),
         ("--bin star", 701, false),
         ("--bin star", 599, false),
-        ("--bin star --accidents no", 700, false),
+        ("--bin star --quirks no", 700, false),
         ("--bin star --quirks yes", 700, false),
         ("--bin flood", 700, false),
     ] {
