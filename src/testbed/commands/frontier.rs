@@ -1,5 +1,4 @@
-//! Measures how the number of messages depends on the [latency target](hubcast::gossip::timetable)
-//! and the rate.
+//! Measures how the number of messages depends on the latency target and the rate.
 //!
 //! `./run.sh frontier` prints two tables, and draws both in `target/runs/frontier/frontier.svg`.
 //! `src/docs/measurements.md` has the tables.

@@ -1,5 +1,4 @@
-//! The table rows for hubcast's [latency target](hubcast::gossip::timetable), used in the terminal
-//! and the HTML report.
+//! The table rows for hubcast's latency target, used in the terminal and the HTML report.
 
 use std::time::Duration;
 

@@ -1,5 +1,4 @@
-//! How options affect the challenges' limits and hubcast's
-//! [latency target](hubcast::gossip::timetable).
+//! How options affect the challenges' limits and hubcast's latency target.
 
 use std::time::Duration;
 
