@@ -10,12 +10,12 @@ pub fn check_batches(page: &mut Page) {
     );
     page.check_none(
         "each of the hub's batches departs in time for the promise",
-        "hubcast.departures.length > 50 && hubcast.departures.filter(batch =>
+        "hubcast.flushes.length > 50 && hubcast.flushes.filter(batch =>
            batch.node !== 0 || !(batch.end >= batch.start && batch.end - batch.start <= 200000))",
     );
     page.check_none(
         "no two batches of a node end at the same time",
-        "hubcast.departures.filter((batch, k, list) => k && list[k - 1].node === batch.node && list[k - 1].end === batch.end)",
+        "hubcast.flushes.filter((batch, k, list) => k && list[k - 1].node === batch.node && list[k - 1].end === batch.end)",
     );
     page.seek("6e6");
     page.check(
@@ -31,7 +31,7 @@ pub fn check_slots(page: &mut Page) {
          const ups = Array.from(hubcast.messageKinds, (kind, i) => ({kind, ...hubcast.arrivalOf(i)})).filter(
            up => up.kind === 0 && up.dest === 0 && is_used(up.t));
          const stray = ups.filter(up => !slots.some(slot => Math.abs(slot - up.t) < 3000));
-         const late = hubcast.departures.filter(batch => is_used(batch.end)
+         const late = hubcast.flushes.filter(batch => is_used(batch.end)
            && !slots.some(slot => slot <= batch.end && batch.end - slot < 40000));
          ups.length >= 100 && slots.length >= 5 ? stray.concat(late) : [ups.length, slots]",
     );
@@ -245,7 +245,7 @@ pub fn check_real_nodes(page: &mut Page) {
 pub fn check_other_program(page: &mut Page) {
     page.check(
         "the page of another program shows no batches and no suspects",
-        "hubcast.departures.length === 0 && !$('notesbox').offsetParent",
+        "hubcast.flushes.length === 0 && !$('notesbox').offsetParent",
     );
     page.seek("1e6");
     page.eval("$('next').click(); drawn()");

@@ -70,7 +70,7 @@ pub fn check_stepping(page: &mut Page) {
     page.press("ArrowRight");
     page.check(
         "the right arrow goes to the next decision, here the departure of the hub's batch",
-        "const next = hubcast.departures.find(batch => batch.end > 5e6);
+        "const next = hubcast.flushes.find(batch => batch.end > 5e6);
          hubcast.time === next.end && $('event').textContent.includes('batch is flushed: ' + next.count)
            || [next.end, hubcast.time, $('event').textContent]",
     );

@@ -74,12 +74,12 @@ fn the_report_knows_the_star() {
     );
     page.check(
         "the hub's batches last as long as link.rs says, or end early with an ack",
-        "const longest = Math.max(...hubcast.departures.map(({start, end}) => end - start));
+        "const longest = Math.max(...hubcast.flushes.map(({start, end}) => end - start));
          Math.floor(longest / 1000) === 190 || longest",
     );
     page.check(
         "each flush is for the leaves that get a delta with new values at that time",
-        "const flushed = hubcast.departures.flatMap(({peers}) => peers).length;
+        "const flushed = hubcast.flushes.flatMap(({peers}) => peers).length;
          const sent = hubcast.messageKinds.filter((kind, i) => kind === 0 && hubcast.arrivalOf(i).dest !== 0).length;
          flushed === sent || [flushed, sent]",
     );
@@ -157,7 +157,7 @@ fn the_report_draws_any_hub_in_the_centre() {
         let is_port = path == "src/star.py";
         page.check(
             "only the star's wire format is taken for the star",
-            &format!("hubcast.departures.length > 0 === {is_port}"),
+            &format!("hubcast.flushes.length > 0 === {is_port}"),
         );
         page.check_none("nothing is said of the full node", FULL_NODE_TERMS);
         page.check_console();
@@ -181,7 +181,7 @@ fn the_report_takes_no_variation_for_the_star() {
     for (name, to) in [("each-once", once), ("whole-stream", whole)] {
         let program = edit(name, "src/star.py", delta, to);
         page.open(name, &format!("{run} {program}"));
-        page.check("no batches are inferred", "!hubcast.departures.length");
+        page.check("no batches are inferred", "!hubcast.flushes.length");
         page.check_console();
     }
     page.finish();

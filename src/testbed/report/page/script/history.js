@@ -27,8 +27,8 @@ const changeLink = (link, t, change) => {
   backlog.suspect[index] = suspectBacklog;
 };
 
-// Finds the items that have departed: they wait for no link any more.
-const findDepartures = (direction, end) => {
+// Finds the items that have been flushed: they wait for no link any more.
+const findFlushed = (direction, end) => {
   const {queue, links, batches, node, isForLeaves, head} = direction;
   const isWaiting = ([item]) => links.some(link => link.waiting.has(item));
   // An item may leave before an older one.
@@ -40,8 +40,8 @@ const findDepartures = (direction, end) => {
 
   const [, start] = queue[head];
   const last = batches.at(-1);
-  // A batch departs to one neighbour after the other. A neighbour does not receive its own
-  // values, so some values depart with a later message of the same batch.
+  // A batch is flushed to one neighbour after the other. A neighbour does not receive its own
+  // values, so some values leave with a later message of the same batch.
   if (isStar) addStarBatch(direction, {start, end, count});
   else if (last && start <= last.end && end - last.end < 1000) {
     last.start = Math.min(last.start, start);
@@ -113,7 +113,7 @@ const handleSend = (i, t) => {
   if (!link || kind === OTHER) return;
   if (kind === HOLE_REPORT) addNote(t, src, 'hole', dest);
   changeLink(link, t, link => sendSegment(link, i));
-  findDepartures(directionTo(src, dest), t);
+  findFlushed(directionTo(src, dest), t);
   const {type, next, every} = messages.body[i];
   if (type === 'delta' && next >= 0) announceSlot(src, t, [next, every]);
 };

@@ -18,7 +18,7 @@ const newLink = (from, to) => ({
   received: 0,
   isSuspect: false, // whether `from` suspects `to`
   waiting: new Set(), // the items that were not sent yet, if `hasQueues`
-  ahead: [], // the ranges of offsets that arrived behind a hole
+  ahead: [], // the ranges of offsets that arrived after a gap
   epoch: undefined, // the incarnation of `from`; the star has none
   times: [],
   states: [],
@@ -63,14 +63,14 @@ const backupLinksAt = t =>
   });
 
 // The items that a node sends in one direction: to its hub, or to its leaves. Those in the `queue`
-// wait. `batches` has the batches that have departed: {start, end, count, node, isForLeaves,
+// wait. `batches` has the batches that have been flushed: {start, end, count, node, isForLeaves,
 // isLost, peers}. A batch starts with its first item. Only the star's batches have `peers`.
 const newDirection = (node, peers, isForLeaves, batches = []) => ({
   node,
   isForLeaves,
   links: peers.map(peer => linkBetween(node, peer)),
   queue: [], // [item, time since which it waits]
-  head: 0, // the index of the first item in the queue that has not departed
+  head: 0, // the index of the first item in the queue that has not been flushed
   batches,
 });
 const directionsToHub = neighbours.map((list, node) =>

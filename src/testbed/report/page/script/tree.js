@@ -372,7 +372,7 @@ const messagePosition = flight => {
   return [x(src) + dx * along - dy * side, y(src) + dy * along + dx * side, lossProgress];
 };
 
-// Draws the batch of each node: a ring that shrinks until the departure, and a stack with the items
+// Draws the batch of each node: a ring that shrinks until the flush, and a stack with the items
 // for the neighbour that lacks the most.
 const drawWaitingItems = () => {
   const {c, x, y, t, rim} = tree;
@@ -499,7 +499,7 @@ const drawCorners = () => {
   }
 };
 
-// Describes what the root does: when its batch departs, or that it has none.
+// Describes what the root does: when it flushes its batch, or that it has none.
 const describeHub = () => {
   const name = nodeName(root);
   const absence = absenceAt(root, state.t);
