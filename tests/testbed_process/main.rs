@@ -26,6 +26,7 @@ mod previous_run;
 mod quoted_text;
 mod recording;
 mod reports;
+mod results_json;
 mod sources;
 mod star_challenges;
 mod star_in_python;
