@@ -91,7 +91,7 @@ fn format_6_has_the_last_write_to_each_key() {
 /// As written by commit 1ab54f1.
 #[test]
 fn format_7_has_every_element_of_any_type() {
-    let scalars = r#""7","hello","é \"",-0.25,1.5,18446744073709551615,1e21"#;
+    let scalars = "\"7\",\"hello\",\"é\u{2028}\\\"\",-0.25,1.5,18446744073709551615,1e21";
     let others = r#"[1,[2,"x"]],[],null,true,{"a":{"c":null},"b":1}"#;
     let integers = WRITES.map(|number| number.to_string());
     let elements = json_array(integers.chain([scalars.into(), others.into()]));
