@@ -104,6 +104,20 @@ fn a_story_and_its_reports_commands_test_the_same_one_node() {
 }
 
 #[test]
+fn a_reports_command_avoids_a_users_file_with_our_nodes_name() {
+    let dir = empty_dir("default-hidden");
+    for (node, setting) in [("star", "nodes 3"), ("hubcast", "journal")] {
+        write_script(&dir.join(node), "exit 1");
+        let story = format!("{setting}\n0 broadcast n1 11");
+        fs::write(dir.join("my.story"), story).unwrap();
+
+        let report = run_on(&dir, node, "trace my.story");
+        let again = run_command(0, testbed(&dir, find_command(&report, "trace")));
+        assert_named(&again.stdout, node, "the report's command");
+    }
+}
+
+#[test]
 fn torture_gives_stories_to_the_star_and_random_runs_to_hubcast() {
     for (node, args) in [("star", "torture"), ("hubcast", "torture --runs 1")] {
         assert_named(&run(0, "default-torture", args).stdout, node, args);

@@ -94,7 +94,7 @@ fn run_sh_at_home_gives_only_its_own_tests_to_cargo() {
         ("cargo", "test"),
         ("cargo", "test --test star cluster --quiet -- --nocapture"),
         ("hubcast", "test -w echo"),
-        ("hubcast", "test --bin=star"),
+        ("hubcast", "test --bin=./node"),
         ("hubcast", "test --time-limit 3"),
         ("hubcast", "serve"),
         ("hubcast", "crash --bin ./a -- --bin star"),
@@ -104,6 +104,7 @@ fn run_sh_at_home_gives_only_its_own_tests_to_cargo() {
         assert_eq!(run("./link", &path, args).stdout, expected);
     }
 
+    run("./link", &path, "test --bin star").with_status(2);
     let exited = run("my star/run.sh", "/nowhere", "trace").with_status(127);
     exited.stderr.assert_contains("cargo install");
 }

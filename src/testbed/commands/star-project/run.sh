@@ -27,6 +27,10 @@ is_run_of_a_node() {
     return 1
 }
 
+case $* in 'test --bin star' | 'test --bin=star')
+    echo 'run.sh: to test the node, add -w broadcast; to run its tests, leave out --bin' >&2
+    exit 2
+esac
 if [ "$1" = test ] && ! is_run_of_a_node "$@"; then
     exec cargo "$@"
 fi
