@@ -9,7 +9,7 @@ use crate::json::lesson_json::{Json, parse, string};
 use crate::pages::{code_blocks, read};
 use crate::processes::files::list_visible;
 use crate::processes::{
-    broadcast, init, installed, output, read_request, run_command, run_with_input, shell,
+    broadcast, empty_dir, init, installed, output, read_request, run_command, run_with_input, shell,
 };
 
 /// Returns the lesson's `rustc` command, with warnings as errors and these options.
@@ -22,11 +22,7 @@ pub fn compiler(options: &[&str]) -> Command {
 
 /// Returns a new directory with the files that a reader gets.
 fn write_examples(name: &str) -> PathBuf {
-    let examples = Path::new(env!("CARGO_TARGET_TMPDIR")).join("examples");
-    let dir = examples.join(name);
-    let _ = std::fs::remove_dir_all(&dir);
-    std::fs::create_dir_all(&dir).unwrap();
-
+    let dir = empty_dir(&format!("examples/{name}"));
     run_command(0, installed(&dir, "examples ."));
     dir
 }

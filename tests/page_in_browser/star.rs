@@ -1,11 +1,10 @@
 //! Checks that the pages know the star, and say nothing of it that is true only of the full node.
 
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
+use std::fs;
 
 use crate::page::{DIR, Page, WIDE};
 use crate::play::{close_session, open_session};
-use crate::processes::{quote, root};
+use crate::processes::{quote, root, write_program};
 
 /// Collects the report's text with each kind of message and two nodes selected, and lists the
 /// full node's terms in it.
@@ -56,8 +55,7 @@ pub fn edit(name: &str, path: &str, from: &str, to: &str) -> String {
         "update this quote of {path} in tests/page_in_browser/: {from}"
     );
     let program = format!("{DIR}/{name}.py");
-    fs::write(&program, source.replace(from, to)).unwrap();
-    fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
+    write_program(program.as_ref(), &source.replace(from, to));
     quote(program)
 }
 

@@ -18,8 +18,10 @@ use std::fs;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use crate::cli::{self, Command};
+use crate::recording::writer::Recording;
 use crate::run::options::Options;
+use crate::run::result::RunResult;
+use crate::run::{ProgressLine, run_virtual};
 
 /// Calls `run` with a fresh temporary path, and deletes that directory afterwards.
 pub fn in_scratch_dir<T>(run: impl FnOnce(&Path) -> T) -> T {
@@ -32,14 +34,15 @@ pub fn in_scratch_dir<T>(run: impl FnOnce(&Path) -> T) -> T {
     result
 }
 
-fn words(line: &str) -> Vec<String> {
-    line.split_whitespace().map(String::from).collect()
+/// Performs a run in virtual time, and calls `inspect` with its result and its temporary directory.
+pub fn simulate<T>(options: &Options, inspect: impl FnOnce(RunResult, &Path) -> T) -> T {
+    in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        let (result, _) = run_virtual(options, recording, None, ProgressLine::Hidden).unwrap();
+        inspect(result, dir)
+    })
 }
 
-/// Parses the command line of a run.
-fn parse_run(line: &str) -> Options {
-    match cli::parse_line(line) {
-        Ok(Command::Run(options)) => *options,
-        other => panic!("`{line}` should start a run, but parses as {other:?}"),
-    }
+fn words(line: &str) -> Vec<String> {
+    line.split_whitespace().map(String::from).collect()
 }

@@ -9,6 +9,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
+use crate::cli::run_options;
 use crate::explain::ExplainedRun;
 use crate::explain::causes;
 use crate::nodes::sans_io::{Node, SansIoHost};
@@ -18,8 +19,8 @@ use crate::report::{maelstrom, page};
 use crate::run::options::Options;
 use crate::run::{ProgressLine, run};
 use crate::support::rng::Rng;
+use crate::tests::in_scratch_dir;
 use crate::tests::lines::{addresses, field, send, text};
-use crate::tests::{in_scratch_dir, parse_run};
 
 /// The addresses that the network accepts in a three-node cluster.
 const NAMES: &str = "n0 n1 n2 c0 c1 c2 c6 c7 c9 c01 c+1 seq-kv lin-kv lww-kv lin-tso";
@@ -176,7 +177,7 @@ fn draw_options(seed: u64) -> Options {
         "{command} {workload} --bin ./random-node --node-count 3 --concurrency 2n --rate 40 \
          --time-limit 2 --latency 5 --nemesis-interval 0.3 {faults} --seed {seed}"
     );
-    parse_run(&line)
+    run_options(&line)
 }
 
 /// Runs, analyses and reports. Returns whether the run got as far as a verdict.

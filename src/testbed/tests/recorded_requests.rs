@@ -9,8 +9,9 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
+use super::in_scratch_dir;
 use super::lines::{addresses, field, send, text};
-use super::{in_scratch_dir, parse_run};
+use crate::cli::run_options;
 use crate::commands::stories::story_options;
 use crate::nodes::program::Program;
 use crate::nodes::sans_io::{Node, SansIoHost};
@@ -92,7 +93,7 @@ fn check_requests(options: &Options) {
 #[test]
 fn every_request_is_recorded_in_every_workload_under_every_fault() {
     for (workload, _) in Name::ALL {
-        check_requests(&parse_run(&format!(
+        check_requests(&run_options(&format!(
             "workload {workload} --bin node --node-count 3 --concurrency 2n --rate 2 \
              --time-limit 30 --nemesis partition,kill,pause --nemesis-interval 3"
         )));

@@ -18,7 +18,7 @@ use std::sync::{Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use hubcast::json::{self, Json};
+use hubcast::json::Json;
 
 use super::{DIR, Page};
 
@@ -225,9 +225,7 @@ fn find_problem(event: &Json<'_>) -> Option<String> {
 
 /// Encodes a string as JSON.
 pub fn quote(text: &str) -> String {
-    let mut out = Vec::new();
-    json::encode_str(text, &mut out);
-    String::from_utf8(out).unwrap()
+    Json::String(text.into()).to_string()
 }
 
 /// Returns a string field.

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use hubcast::workload::Name;
 
 use crate::page::{DIR, Page};
-use crate::processes::{installed, quote, root};
+use crate::processes::{installed, quote, root, write_script};
 use crate::random::Random;
 
 const CHECKS: &str = concat!(
@@ -103,8 +102,7 @@ const TOO_LONG: &str = "-w broadcast --bin flood --topology total --virtual --no
 fn prepare_crash(dir: &Path, node: &str) -> String {
     let path = dir.join(Path::new(node).file_name().unwrap());
     let lines = r#"for _ in $(seq 50); do read -r line && printf '%s\n' "$line"; done"#;
-    fs::write(&path, format!("#!/bin/sh\n{lines} | {}\n", quote(node))).unwrap();
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
+    write_script(&path, &format!("{lines} | {}", quote(node)));
 
     let options = "-w broadcast --node-count 3 --rate 60 --latency 30";
     format!("{options} --bin {}", quote(path))

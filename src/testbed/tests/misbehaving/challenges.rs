@@ -7,12 +7,13 @@ use hubcast::json::Json;
 use super::Bug::{self, Sends};
 use super::transactions::change_reads;
 use super::{ALL, MisbehavingNode, run_nodes, show_as_challenge};
+use crate::cli::run_options;
 use crate::explain::ExplainedRun;
 use crate::nodes::stalls::Stall;
 use crate::run::options::{Job, node_config};
 use crate::run::result::Outcome::{self, Fail, Inconclusive, Pass};
 use crate::test_text::Text;
-use crate::tests::{parse_run, words};
+use crate::tests::words;
 
 const NULL_READS: Bug = Sends(&["txn_ok", "read_ok"], |reply| match reply.kind {
     "txn_ok" => change_reads(reply, 2, Json::Null, |_| true),
@@ -21,7 +22,7 @@ const NULL_READS: Bug = Sends(&["txn_ok", "read_ok"], |reply| match reply.kind {
 
 /// Runs a workload for 10 s under a challenge's rules, with this `bug` in every node.
 fn run_challenge(id: &'static str, args: &str, bug: &'static Bug) -> ExplainedRun {
-    let mut options = parse_run(&format!(
+    let mut options = run_options(&format!(
         "workload {args} --time-limit 10 --rate 20 --latency 0 --bin node"
     ));
     options.job = Job::Challenge(id);

@@ -37,6 +37,7 @@ mod transactions;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use crate::cli::run_options;
 use crate::commands::challenges::tests::show_as_challenge;
 use crate::explain::ExplainedRun;
 use crate::nodes::sans_io::{Node, SansIoHost};
@@ -44,7 +45,7 @@ use crate::recording::writer::Recording;
 use crate::run::options::{self, Options};
 use crate::run::{ProgressLine, run};
 use crate::support::failure::Failure;
-use crate::tests::{in_scratch_dir, parse_run, words};
+use crate::tests::{in_scratch_dir, words};
 use bug::{Bug, MIDDLE, MisbehavingNode, StatefulBug};
 use message::{Effect, Message};
 
@@ -264,7 +265,7 @@ impl Run {
         let (command, overrides) = self.command.split_at(end);
         let rules = if self.is_strict { "--strict" } else { "" };
         let line = format!("{command} {DEFAULT_OPTIONS}{overrides} {rules} --seed {seed}");
-        parse_run(&line)
+        run_options(&line)
     }
 
     /// Returns the run's verdict and report.

@@ -7,18 +7,17 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use crate::cli::run_options;
 use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
 use crate::recording::reader::{Completion, Files};
-use crate::recording::writer::Recording;
 use crate::report::summary::Layout;
 use crate::run::options::Job;
-use crate::run::{ProgressLine, run_virtual};
 use crate::support::rng::Rng;
 use crate::support::words::duration;
 use crate::test_size::full_or_reduced;
 use crate::test_text::Text;
-use crate::tests::{in_scratch_dir, parse_run};
+use crate::tests::simulate;
 use crate::world::nemesis::FaultType;
 
 const COMMANDS: [&str; 6] = [
@@ -48,12 +47,8 @@ const DESPITE: &str = " despite ";
 const KILL: &str = "kill";
 
 fn run(line: &str) -> ExplainedRun {
-    let options = parse_run(&format!("{line} --virtual")).nth_run(0);
-    in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
-        ExplainedRun::new(result, dir)
-    })
+    let options = run_options(&format!("{line} --virtual")).nth_run(0);
+    simulate(&options, ExplainedRun::new)
 }
 
 /// The screen without `--verbose`, with each sentence on one line.
@@ -158,7 +153,8 @@ fn a_run_that_loses_values_still_says_what_the_challenges_need() {
 #[test]
 fn only_the_load_and_the_cluster_can_differ_from_the_challenges() {
     let names = |args: &str| {
-        let differences = parse_run(&format!("efficient --bin hubcast {args}")).load_differences();
+        let differences =
+            run_options(&format!("efficient --bin hubcast {args}")).load_differences();
         Vec::from_iter(differences.into_iter().map(|(name, _)| name))
     };
     for free in [
@@ -248,13 +244,10 @@ fn unchecked_copies_get_a_warning_if_messages_were_dropped() {
 
 #[test]
 fn the_average_that_explains_a_low_rate_includes_errors() {
-    let options = parse_run(
+    let options = run_options(
         "test -w lin-kv --virtual --node-count 3 --rate 100 --time-limit 2 --latency 100",
     );
-    in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
-
+    simulate(&options, |result, dir| {
         let files = Files::read(dir).unwrap();
         let operations = files.parse().operations;
         let average = |has_errors: bool| {

@@ -1,8 +1,8 @@
 //! `lin-kv` gives up on a request just before its client does. On a slow but healthy network, it
 //! must not give up on one that the client would still have accepted.
 
-use super::run_options;
-use crate::tests::parse_run;
+use super::run_without_loss;
+use crate::cli::run_options;
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
@@ -17,7 +17,7 @@ fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
             "workload lin-kv --virtual --node-count 5 --time-limit 30 --rate 10 --seed {seed} \
              {network}"
         );
-        let availability = run_options(&parse_run(&line)).availability.unwrap();
+        let availability = run_without_loss(&run_options(&line)).availability.unwrap();
         assert!(
             availability >= bound,
             "expected an availability of at least {bound}, got {availability} from `{line}`"

@@ -5,25 +5,22 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
+use crate::cli::run_options;
 use crate::explain::ExplainedRun;
 use crate::nodes::cpu::{CpuUsage, NodeUsage};
 use crate::nodes::stalls::Stall;
 use crate::recording::reader::Files;
-use crate::recording::writer::Recording;
 use crate::report::summary::Layout;
 use crate::run::options::Job;
 use crate::run::result::{Finding, Outcome, Quantiles, RunResult};
-use crate::run::{ProgressLine, run_virtual};
 use crate::test_text::Text;
-use crate::tests::{in_scratch_dir, parse_run};
+use crate::tests::simulate;
 use crate::workloads::FindingKind;
 
 /// Runs `efficient` for a few seconds, and lets `edit` change the result before it is explained.
 fn run_edited(args: &str, edit: impl FnOnce(&mut RunResult)) -> ExplainedRun {
-    let options = parse_run(&format!("efficient --virtual --time-limit 2 {args}"));
-    in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (mut result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+    let options = run_options(&format!("efficient --virtual --time-limit 2 {args}"));
+    simulate(&options, |mut result, dir| {
         edit(&mut result);
         ExplainedRun::new(result, dir)
     })
@@ -107,11 +104,8 @@ fn find_overload_line(run: &ExplainedRun) -> Option<String> {
 
 /// A run of `flood` in which each hop's 100 ms are `wire_ms` on the wire, and the rest is ours.
 fn run_with_delay(wire_ms: u64) -> ExplainedRun {
-    let options = parse_run("efficient --virtual --time-limit 4 --bin flood --topology line");
-    in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
-
+    let options = run_options("efficient --virtual --time-limit 4 --bin flood --topology line");
+    simulate(&options, |result, dir| {
         let path = dir.join("messages.jsonl");
         let text = fs::read_to_string(&path).unwrap();
         let late = format!(r#""recv","wire":{wire_ms}000,"#);
@@ -123,11 +117,8 @@ fn run_with_delay(wire_ms: u64) -> ExplainedRun {
 #[test]
 fn waiting_in_a_simulated_inbox_is_not_the_testbeds_delay() {
     let args = "--bin flood --topology line --quirks yes --latency-dist exponential";
-    let options = parse_run(&format!("efficient --virtual --time-limit 2 {args}"));
-    in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
-
+    let options = run_options(&format!("efficient --virtual --time-limit 2 {args}"));
+    simulate(&options, |_, dir| {
         // Only a late delivery has this field, and none is late in virtual time.
         let text = fs::read_to_string(dir.join("messages.jsonl")).unwrap();
         assert_eq!(text.matches(r#""wire":"#).count(), 0);
@@ -254,11 +245,8 @@ fn an_overload_fails_no_run_and_hides_no_wrong_reply() {
 
 #[test]
 fn the_start_of_a_recording_serves_as_a_sample() {
-    let options = parse_run("efficient --virtual --bin flood --node-count 5 --time-limit 4");
-    in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
-
+    let options = run_options("efficient --virtual --bin flood --node-count 5 --time-limit 4");
+    simulate(&options, |_, dir| {
         let mut files = Files::read(dir).unwrap();
         assert_eq!(files.keep_start(files.size()), None);
         let end = files.keep_start(files.messages.size() / 2).unwrap();
@@ -272,10 +260,8 @@ fn the_start_of_a_recording_serves_as_a_sample() {
 
 #[test]
 fn a_large_recording_gets_a_breakdown_without_a_missed_limit() {
-    let options = parse_run("test -w broadcast --virtual --bin flood --time-limit 4 --rate 20");
-    let run = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+    let options = run_options("test -w broadcast --virtual --bin flood --time-limit 4 --rate 20");
+    let run = simulate(&options, |result, dir| {
         ExplainedRun::with_limit(result, dir, Files::read(dir).unwrap().size() - 1)
     });
     assert!(run.passes() && run.missed_limits.is_empty());
@@ -332,7 +318,7 @@ fn a_star_within_a_hop_of_its_limit_gets_a_command_with_quirks() {
             .find_map(|it| it.strip_prefix("quirks: ./run.sh "));
         assert_eq!(command.is_some(), is_suggested, "{text}");
 
-        if let Some(again) = command.map(parse_run) {
+        if let Some(again) = command.map(run_options) {
             assert!(again.has_quirks() && again.virtual_time);
             assert_eq!(again.nodes.bin, run.options.nodes.bin);
         }
@@ -342,10 +328,8 @@ fn a_star_within_a_hop_of_its_limit_gets_a_command_with_quirks() {
 #[test]
 fn a_failure_too_large_to_explain_says_why_and_names_trace() {
     let options =
-        parse_run("efficient --virtual --bin hubcast --time-limit 1 --node-count 3 --loss 1");
-    let screen = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (result, _) = run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
+        run_options("efficient --virtual --bin hubcast --time-limit 1 --node-count 3 --loss 1");
+    let screen = simulate(&options, |result, dir| {
         let messages = fs::File::options()
             .write(true)
             .open(dir.join("messages.jsonl"));

@@ -30,13 +30,11 @@ use hubcast::time::Instant;
 use hubcast::workload::json_set::JsonBroadcast;
 
 use crate::nodes::cluster::{self, Cluster, Next};
-use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
-use crate::run::{ProgressLine, run_virtual};
 use crate::support::rng::Rng;
 use crate::test_size::full_or_reduced;
-use crate::tests::in_scratch_dir;
+use crate::tests::simulate;
 use crate::workloads::quantile;
 use crate::world::nemesis::FaultType;
 use crate::world::network::{Distribution, Network};
@@ -378,12 +376,8 @@ const LEAF: usize = 7;
 const HUB: usize = 0;
 
 /// Runs in virtual time, and deletes the run's files afterwards.
-fn run_options(options: &Options) -> RunResult {
-    let result = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (result, _) = run_virtual(options, recording, None, ProgressLine::Hidden).unwrap();
-        crate::explain::ExplainedRun::new(result, dir).result
-    });
+fn run_without_loss(options: &Options) -> RunResult {
+    let result = simulate(options, crate::explain::ExplainedRun::new).result;
     let seed = options.seed;
     assert_eq!(result.verdict.lost, [], "values were lost with seed {seed}");
     result

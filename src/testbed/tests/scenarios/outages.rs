@@ -80,7 +80,7 @@ fn check_spread_during(fault_type: FaultType, kind: &'static str, bound: Duratio
     (options.load.rate, options.load.time_limit) = (40.0, secs(20));
     (options.faults.interval, options.seed) = (secs(8), 8);
     options.nodes.data_dir = (fault_type != FaultType::Partition).then(|| "memory".into());
-    let counts = run_options(&options).counts;
+    let counts = run_without_loss(&options).counts;
     let fault = counts.faults.first().unwrap();
     let (reached, accepted) = (fault.spread_times.len(), fault.accepted);
     let [median, maximum] = [0.5, 1.0].map(|p| quantile(&fault.spread_times, p).unwrap());
@@ -247,7 +247,7 @@ fn median_recovery_from_a_partition_takes_at_most_750_ms() {
     for seed in 1..=full_or_reduced(600, 5) {
         let mut options = Options::new(Job::Partition);
         (options.load.time_limit, options.seed) = (secs(60), seed);
-        for fault in run_options(&options).counts.faults {
+        for fault in run_without_loss(&options).counts.faults {
             let recovery = fault.recovery.time();
             kinds.entry(fault.kind).or_default().extend(recovery);
         }

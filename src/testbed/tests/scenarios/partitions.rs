@@ -12,13 +12,13 @@ use crate::explain::ExplainedRun;
 use crate::nodes::sans_io::{Node, SansIoHost};
 use crate::recording::writer::Recording;
 use crate::report::summary::Layout;
+use crate::run::ProgressLine;
 use crate::run::engine::Engine;
 use crate::run::options::{Job, Options};
-use crate::run::result::{RunResult, Validity};
-use crate::run::{ProgressLine, run_virtual};
+use crate::run::result::Validity;
 use crate::test_size::full_or_reduced;
 use crate::tests::lines::{addresses, field, list, send, text};
-use crate::tests::{in_scratch_dir, words};
+use crate::tests::{in_scratch_dir, simulate, words};
 use crate::world::nemesis::{Kind, Shape};
 
 /// A broadcast node that sends each value to every other node once, and never retries.
@@ -59,24 +59,19 @@ fn parse(job: Job, args: &str) -> Options {
     Options::new(job).with(&words(args)).unwrap()
 }
 
-fn run_with(run: impl Fn(Recording) -> (RunResult, Recording)) -> ExplainedRun {
-    in_scratch_dir(|dir| {
-        let (result, _) = run(Recording::create(dir).unwrap());
-        ExplainedRun::new(result, dir)
-    })
-}
-
 fn run_built_in(options: &Options) -> ExplainedRun {
-    run_with(|recording| run_virtual(options, recording, None, ProgressLine::Hidden).unwrap())
+    simulate(options, ExplainedRun::new)
 }
 
 /// Runs [`SendOnce`] in place of the program in `options`.
 fn run_send_once(options: &Options) -> ExplainedRun {
-    run_with(|recording| {
+    in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
         let mut nodes = SansIoHost::new(options.nodes.count, || Box::new(SendOnce::default()));
         let load = options.create_load();
         let engine = Engine::new(options, load, &mut nodes, recording, ProgressLine::Hidden);
-        engine.run().unwrap()
+        let (result, _) = engine.run().unwrap();
+        ExplainedRun::new(result, dir)
     })
 }
 
@@ -132,9 +127,7 @@ fn challenges_fail_only_the_non_retrying_node_across_many_seeds() {
 /// 10 s before the final reads.
 fn check_last_partition(options: &Options) {
     let command = options.command_line();
-    let (result, history) = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (result, _) = run_virtual(options, recording, None, ProgressLine::Hidden).unwrap();
+    let (result, history) = simulate(options, |result, dir| {
         let history = std::fs::read_to_string(dir.join("history.jsonl")).unwrap();
         (result, history)
     });

@@ -3,10 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
-use crate::run::{ProgressLine, run_virtual};
-use crate::tests::in_scratch_dir;
+use crate::tests::simulate;
 use crate::workloads::errors::ERRORS;
 use hubcast::json::Json;
 use hubcast::workload::Name;
@@ -60,11 +58,7 @@ fn types_in_run(workload: Name) -> Types {
     options.load.time_limit = Duration::from_secs(10);
     options.virtual_time = true;
     let options = options.with(&["--bin=hubcast".into()]).unwrap();
-    let recording = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (_, mut recording) =
-            run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
-        recording.flush().unwrap();
+    let recording = simulate(&options, |_, dir| {
         std::fs::read_to_string(dir.join("messages.jsonl")).unwrap()
     });
     let load = options.create_load();

@@ -41,7 +41,7 @@ fn a_long_target_is_met_from_the_start_on_slow_networks() {
             (options.network.latency, options.seed, options.load.rate) = (ms(latency), seed, 5.0);
             let args = format!("--within-ms {within} --hubs {hubs}");
             options.nodes.args = words(&args);
-            let result = run_options(&options);
+            let result = run_without_loss(&options);
             let slowest = quantile(&result.verdict.stable_latencies(), 1.0).unwrap();
             assert!(
                 slowest <= within,
@@ -58,7 +58,7 @@ fn p99_latency_is_under_a_second_with_5_percent_loss() {
     for seed in 1..=full_or_reduced(20, 10) {
         let mut options = Options::new(Job::Efficient);
         (options.network.loss, options.seed) = (0.05, seed);
-        let result = run_options(&options);
+        let result = run_without_loss(&options);
         let times = &result.verdict.stable_latencies();
         let [p99, maximum] = [0.99, 1.0].map(|p| quantile(times, p).unwrap());
         println!("seed {seed}: {p99} ms (bound 1000), at most {maximum} ms (bound 2000)");
@@ -79,7 +79,7 @@ fn find_violation_with_stalls(within: u64, bound: f64) -> Option<String> {
         options.network.latency_dist = Distribution::Jvm;
         options.seed = seed;
         options.nodes.args = vec!["--within-ms".into(), within.to_string()];
-        let result = run_options(&options);
+        let result = run_without_loss(&options);
         let (server, ops) = (result.counts.server.total, result.counts.ops);
         let run_messages = server as f64 / ops as f64;
         let times = &result.verdict.stable_latencies();
