@@ -2,7 +2,6 @@
 
 use std::error::Error;
 
-use hubcast::cluster::ClusterError;
 use hubcast::link::LinkError;
 use hubcast::message::ErrorCode;
 
@@ -18,20 +17,7 @@ fn a_refusal_prints_its_text_and_code() {
 
 #[test]
 fn a_link_error_says_why_the_segment_was_rejected() {
-    let stale = LinkError::FromThePast { epoch: 3, peer: 7 };
+    let stale = LinkError::StaleSegment { epoch: 3, peer: 7 };
     assert_eq!(boxed(stale), "epoch 3, but the sender has already used 7");
     assert_eq!(boxed(LinkError::Wrong("ack 9".into())), "ack 9");
-}
-
-#[test]
-fn a_cluster_error_prints_its_log_line() {
-    let error = ClusterError::Discarded {
-        entries: 4,
-        file: None,
-    };
-    let line = boxed(error);
-    assert!(
-        line.starts_with("level=error event=log-discarded reason="),
-        "{line}"
-    );
 }

@@ -108,8 +108,8 @@ pub const GROUPS: &[Patch] = &[
     Patch {
         name: "a node that stops replying stays in contact for several long pauses",
         file: "src/hubcast/gossip/search/mod.rs",
-        right: "if sent.unanswered > 0 {",
-        wrong: "if sent.unanswered > 0 && false {",
+        right: "if sent.missed_replies > 0 {",
+        wrong: "if sent.missed_replies > 0 && false {",
     },
     Patch {
         name: "a search outlasts its fault",
@@ -131,25 +131,25 @@ pub const GROUPS: &[Patch] = &[
     },
     Patch {
         name: "slots outlive the network they were planned for",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "slots.period <= period + self.slot_margin()",
         wrong: "slots.period <= period + self.target",
     },
     Patch {
         name: "one far child sets the minimum period",
-        file: "src/hubcast/gossip/timetable/network.rs",
+        file: "src/hubcast/gossip/schedule/network.rs",
         right: "self.typical.saturating_sub(",
         wrong: "self.smoothed.max(self.typical).saturating_sub(",
     },
     Patch {
         name: "the buckets of a set are ignored",
-        file: "src/hubcast/workload/broadcast.rs",
+        file: "src/hubcast/workload/json_set/integers.rs",
         right: "values.retain(|value| !is_hashed(value) || differs(mix(*value as u64)));",
         wrong: "values.retain(|value| differs(*value as u64) || true);",
     },
     Patch {
         name: "values below the hashed ones are not sent",
-        file: "src/hubcast/workload/broadcast.rs",
+        file: "src/hubcast/workload/json_set/integers.rs",
         right: "|value| !is_hashed(value) || differs(",
         wrong: "|value| is_hashed(value) && differs(",
     },

@@ -107,13 +107,13 @@ pub const OPERATOR: &[Patch] = &[
     },
     Patch {
         name: "committed entries are discarded without a copy",
-        file: "src/hubcast/node/notices.rs",
-        right: "notices.discarded = Some(before.commit);",
-        wrong: "notices.discarded = None;",
+        file: "src/hubcast/node/voter_log.rs",
+        right: "log.discarded = Some(before.commit);",
+        wrong: "log.discarded = None;",
     },
     Patch {
         name: "resize: a blocked shrink is not logged",
-        file: "src/hubcast/node/notices.rs",
+        file: "src/hubcast/node/voter_log.rs",
         right: "&& !was_blocked",
         wrong: "&& was_blocked",
     },
@@ -152,8 +152,8 @@ pub const NOTICES: &[Patch] = &[
     Patch {
         name: "notices: one is logged before its records are stored",
         file: "src/hubcast/bin/main.rs",
-        right: "self.notices.push(notice.to_string());",
-        wrong: "self.log.push(&notice.to_string());",
+        right: "self.notices.push(line);",
+        wrong: "self.log.push(&line);",
     },
     Patch {
         name: "notices: one waits for the next message",

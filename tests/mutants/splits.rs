@@ -83,7 +83,7 @@ pub const SPLITS: &[Patch] = &[
     },
     Patch {
         name: "split: rounding passes for jitter",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: ".filter(|network| !network.is_steady())",
         wrong: "",
     },

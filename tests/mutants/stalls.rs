@@ -11,13 +11,13 @@ pub const STALLS: &[Patch] = &[
     },
     Patch {
         name: "the wait for a slot ignores the fastest trip",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "network.smoothed.max(self.fastest_trip.unwrap_or_default())",
         wrong: "network.smoothed",
     },
     Patch {
         name: "the fastest trip counts although the network has slowed",
-        file: "src/hubcast/gossip/timetable/network.rs",
+        file: "src/hubcast/gossip/schedule/network.rs",
         right: "floor.max(trip.floor())",
         wrong: "floor.min(trip.floor())",
     },

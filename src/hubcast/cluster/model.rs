@@ -347,7 +347,7 @@ fn claim(id: ClusterId) -> Claim {
 fn reply(round: Instant) -> Inquiry {
     Inquiry {
         asks: None,
-        answers: Some(round),
+        replies_to: Some(round),
     }
 }
 

@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use super::link_kind::{BackupLink, LinkKind};
 use super::probes::Probes;
-use super::reach::Reach;
 use super::tree;
 use crate::config::Config;
 use crate::event::SyncCause;
 use crate::item::Item;
 use crate::limits::Limits;
+use crate::link::Reach;
 use crate::link::{self, Link, LinkStats};
 use crate::time::Instant;
 
@@ -205,7 +205,7 @@ impl<I: Item> Neighbours<I> {
         let own_position = find_position(id, ids)?;
         let hubs = config.hubs.unwrap_or_else(|| tree::default_hubs(ids.len()));
         let place = tree::place(ids.len(), hubs, own_position);
-        let ack_delay = link::ack_delay(config.within);
+        let ack_delay = link::ack_delay(config.latency_target);
 
         // The parent comes first, which gives it the index `PARENT`.
         let mut list = Vec::new();

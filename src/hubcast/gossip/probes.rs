@@ -12,7 +12,7 @@ const REPLY_LIFETIME: Duration = Duration::from_secs(1);
 
 /// A node's last reply stops counting after this many unanswered probes. One dropped probe should
 /// not send all the nodes below to look for it.
-const MAX_UNANSWERED: u32 = 2;
+const MAX_MISSED_REPLIES: u32 = 2;
 
 /// When a node was probed, since it last entered the search's scope.
 #[derive(Clone, Copy, Debug)]
@@ -20,7 +20,7 @@ pub(super) struct Sent {
     pub(super) first: Instant,
     pub(super) last: Instant,
     /// The probes since its last reply.
-    pub(super) unanswered: u32,
+    pub(super) missed_replies: u32,
 }
 
 /// Probes and replies, by the other node's position.
@@ -54,17 +54,17 @@ impl Probes {
         let sent = self.sent.entry(position).or_insert(Sent {
             first: now,
             last: now,
-            unanswered: 0,
+            missed_replies: 0,
         });
 
         sent.last = now;
-        sent.unanswered = sent.unanswered.saturating_add(1);
+        sent.missed_replies = sent.missed_replies.saturating_add(1);
     }
 
     pub(super) fn record_reply(&mut self, now: Instant, position: usize) {
         self.replies.insert(position, now);
         if let Some(sent) = self.sent.get_mut(&position) {
-            sent.unanswered = 0;
+            sent.missed_replies = 0;
         }
     }
 
@@ -78,7 +78,7 @@ impl Probes {
     pub(super) fn forget_outdated(&mut self, now: Instant, is_in_scope: impl Fn(usize) -> bool) {
         for (position, sent) in &self.sent {
             let had_time_to_reply = now - sent.last >= REPLY_LIFETIME;
-            if sent.unanswered >= MAX_UNANSWERED && had_time_to_reply {
+            if sent.missed_replies >= MAX_MISSED_REPLIES && had_time_to_reply {
                 self.replies.remove(position);
             }
         }

@@ -1,27 +1,27 @@
 //! Workload names.
 
-/// The workloads.
+/// The workloads, as `--workload` names them. `src/docs/workloads.md` has their requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Name {
-    /// [`broadcast`](crate::workload::broadcast)
+    /// `broadcast`
     Broadcast,
-    /// [`echo`](crate::workload::echo)
+    /// `echo`
     Echo,
-    /// [`unique_ids`](crate::workload::unique_ids)
+    /// `unique-ids`
     UniqueIds,
-    /// [`broadcast`](crate::workload::broadcast) with the request names of `g-set`
+    /// `g-set`
     GSet,
-    /// [`counter`](crate::workload::counter) that only grows
+    /// `g-counter`
     GCounter,
-    /// [`counter`](crate::workload::counter) that grows and shrinks
+    /// `pn-counter`
     PnCounter,
-    /// [`log`](crate::workload::log)
+    /// `kafka`
     Kafka,
-    /// [`txn`](crate::workload::txn)
+    /// `txn-rw-register`
     Txn,
-    /// [`lin_kv`](crate::workload::lin_kv)
+    /// `lin-kv`
     LinKv,
-    /// [`list_append`](crate::workload::list_append)
+    /// `txn-list-append`
     TxnListAppend,
 }
 

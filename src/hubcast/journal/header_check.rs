@@ -4,8 +4,7 @@
 //! the methods here, `self` is the header that this node would write.
 
 use super::records::{
-    Header, VERSION, VERSION_OF_FORMATS_2_AND_3, VERSION_WITHOUT_CLUSTER, VERSION_WITHOUT_MARKERS,
-    VERSION_WITHOUT_WORKLOAD,
+    Header, VERSION, VERSION_OF_FORMATS_2_AND_3, VERSION_WITHOUT_MARKERS, VERSION_WITHOUT_WORKLOAD,
 };
 use crate::consensus::min_voters;
 use crate::item::Name;
@@ -21,17 +20,17 @@ impl Header<'_> {
     /// Any other line may belong to a file that is not a journal, and must not be discarded.
     pub(super) fn is_torn(&self, line: &[u8]) -> bool {
         for (_, workload) in Name::ALL {
-            for version in VERSION_WITHOUT_CLUSTER..=VERSION {
-                if self.is_fragment(line, version, Some(workload)) {
+            for version in VERSION_WITHOUT_WORKLOAD..=VERSION {
+                if self.is_fragment(line, version, workload) {
                     return true;
                 }
             }
         }
-        self.is_fragment(line, VERSION_WITHOUT_WORKLOAD, None)
+        false
     }
 
     /// Whether `line` is a fragment of this node's header for `version` and `workload`.
-    fn is_fragment(&self, line: &[u8], version: i64, workload: Option<Name>) -> bool {
+    fn is_fragment(&self, line: &[u8], version: i64, workload: Name) -> bool {
         let is_own = workload == self.workload;
         let header = Header {
             node: self.node,
@@ -63,7 +62,7 @@ impl Header<'_> {
         Ok(version)
     }
 
-    /// Checks the workload and its voters, as far as both headers name them.
+    /// Checks the workload and its voters, as far as the journal names them.
     fn check_workload(self, json: &Json<'_>, version: i64) -> Result<(), String> {
         let name = match json.get("workload") {
             Some(Json::String(name)) => name,
@@ -71,10 +70,7 @@ impl Header<'_> {
             _ => return Err(NO_HEADER.into()),
         };
 
-        // `Journal::open` names no workload, and accepts any.
-        let Some(own) = self.workload.map(Name::name) else {
-            return Ok(());
-        };
+        let own = self.workload.name();
         if name != own {
             return Err(format!(
                 "this journal is for the {name} workload, but the node is running {own}. Use a \

@@ -22,7 +22,7 @@ pub(super) struct Announced {
 impl<I: Item> Link<I> {
     /// Records the announcement in `segment`, if it has one.
     pub(super) fn track_announcement(&mut self, now: Instant, segment: &Segment<I>) {
-        if let Some(transfer_time) = segment.transfer_time() {
+        if let Some(transfer_time) = segment.transfer_ms.map(Duration::from_millis) {
             self.announced = Some(Announced {
                 offset: segment.offset,
                 until: now + transfer_time.min(MAX_ANNOUNCED),

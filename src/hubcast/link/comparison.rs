@@ -50,14 +50,14 @@ impl<I: Item> Link<I> {
     }
 
     /// Whether new items are dropped, because the awaited digest will show which ones are needed.
-    pub(super) fn refuses_items(&self) -> bool {
+    pub(super) fn rejects_items(&self) -> bool {
         self.needs_digest() && !self.comparison.has_begun
     }
 
     /// Records that a hash was sent or received. If the link has been refusing items, it stops
     /// doing so, and sends the `recent` ones.
     pub(crate) fn begin_comparison(&mut self, recent: impl Iterator<Item = I>) {
-        if self.refuses_items() {
+        if self.rejects_items() {
             self.comparison.has_begun = true;
             recent.for_each(|item| self.outgoing.push(item));
             self.release();

@@ -46,17 +46,17 @@ impl<I: Item> Link<I> {
                 // overtake it. Hence a very old retransmission also counts as lost.
                 let delay = self.ack_delay + self.window.transfer_time(flight.load);
                 let is_stale = age > fastest_report + delay;
-                let is_gap_reliable = is_overtaken || !flight.is_resent || is_stale;
+                let is_gap_reliable = is_overtaken || !flight.is_retransmitted || is_stale;
                 is_missing = is_missing && is_gap_reliable;
             }
 
             if is_overdue || is_missing {
                 flight.is_lost = true;
                 self.redundant_deltas = REDUNDANT_DELTAS;
-                self.resend_cause = if is_missing {
-                    ResendCause::Missing
+                self.retransmit_cause = if is_missing {
+                    RetransmitCause::Missing
                 } else {
-                    ResendCause::AckOverdue
+                    RetransmitCause::AckOverdue
                 };
             }
 

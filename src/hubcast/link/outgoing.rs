@@ -68,7 +68,7 @@ pub struct Flight {
     /// When the items were last sent.
     pub sent_at: Instant,
     /// Whether some of the items had been sent before.
-    pub is_resent: bool,
+    pub is_retransmitted: bool,
     /// Whether the items need to be retransmitted.
     pub is_lost: bool,
     /// When the items should have arrived, if the neighbour has replied to their announcement.
@@ -313,7 +313,7 @@ impl<I: Item> Outgoing<I> {
         let flight = Flight {
             end,
             sent_at: now,
-            is_resent: start < nxt,
+            is_retransmitted: start < nxt,
             is_lost: false,
             awaited_until: None,
             load: self.flight_bytes,
@@ -338,6 +338,6 @@ impl<I: Item> Outgoing<I> {
     pub fn has_lost_retransmission(&self) -> bool {
         self.flights
             .iter()
-            .any(|flight| flight.is_lost && flight.is_resent)
+            .any(|flight| flight.is_lost && flight.is_retransmitted)
     }
 }

@@ -25,7 +25,7 @@ impl<I: Item> Link<I> {
     /// Checks the end-of-turn invariants in debug builds.
     fn assert_invariants(&self) {
         self.outgoing.assert_invariants();
-        debug_assert!(!self.refuses_items() || self.unacked() == 0);
+        debug_assert!(!self.rejects_items() || self.unacked() == 0);
         debug_assert!(!self.owes_digest || self.is_digest_due);
         // A deferred digest starts the timer only once it is sent.
         debug_assert!(self.retry_at.is_some() || !self.is_awaiting_reply() || self.is_digest_due);
@@ -197,13 +197,13 @@ impl<I: Item> Link<I> {
         }
 
         self.has_announced = true;
-        let ack = Segment {
+        Some(Segment {
             // The reply measures the round trip without the transfer.
             probe: true,
             ts: Some(now.as_micros()),
+            transfer_ms: Some(transfer_time.as_millis() as u64),
             ..self.segment(now, start, 0)
-        };
-        Some(ack.with_transfer_time(transfer_time))
+        })
     }
 
     /// How many of the items in `start..end` fit in one segment.
@@ -265,15 +265,17 @@ impl<I: Item> Link<I> {
             ack: self.received(),
             echo: self.ack.echo.take(),
             held: held.as_millis() as u64,
-            // Gossip fills in `waited`, `next`, `need` and `watch` (`gossip/transmit.rs`).
+            // Gossip fills in `waited`, `next_flush`, `need`, `watch` and `reach`.
             waited: 0,
-            next: None,
+            next_flush: None,
+            transfer_ms: None,
             digest: false,
             end: self.outgoing.moved_end(),
             missing,
             need: 0,
             watch: false,
             probe: false,
+            reach: Reach::default(),
         }
     }
 }

@@ -9,8 +9,9 @@
 use std::io;
 
 use super::Running;
-use crate::cluster::{Claim, ClusterError, ClusterId, Inquiry, Member, Verdict};
+use crate::cluster::{Claim, ClusterId, Inquiry, Member, Verdict};
 use crate::consensus::MAX_VOTERS;
+use crate::event::Event;
 use crate::item::Effects;
 use crate::journal::{self, Journal};
 use crate::json::{self, Json, Object};
@@ -41,7 +42,7 @@ fn read_inquiry(body: Fields<'_>) -> Result<(Inquiry, Claim), String> {
     let time = |name| body.optional(name, Fields::count);
     let inquiry = Inquiry {
         asks: time("asks")?.map(Instant::from_micros),
-        answers: time("answers")?.map(Instant::from_micros),
+        replies_to: time("answers")?.map(Instant::from_micros),
     };
     Ok((inquiry, claim))
 }
@@ -55,7 +56,7 @@ fn write_inquiry(out: &mut Vec<u8>, src: &str, dest: &str, inquiry: Inquiry, cla
         if let Some(round) = inquiry.asks {
             body.count("asks", round.as_micros());
         }
-        if let Some(round) = inquiry.answers {
+        if let Some(round) = inquiry.replies_to {
             body.count("answers", round.as_micros());
         }
     });
@@ -203,25 +204,28 @@ impl<W: Workload> Running<W> {
             Verdict::Serve | Verdict::Stop { .. } => {
                 let conflict = self.conflict();
                 if self.logged_conflict != conflict {
-                    self.cluster_error.clone_from(&conflict);
-                    self.logged_conflict = conflict;
+                    self.logged_conflict.clone_from(&conflict);
+                    if let Some(reason) = conflict {
+                        self.core.events.push(Event::ClusterConflict { reason });
+                    }
                 }
             }
         }
     }
 
-    /// The conflict preventing this node from serving, if any.
-    fn conflict(&self) -> Option<ClusterError> {
+    /// Describes the conflict preventing this node from serving, if any.
+    fn conflict(&self) -> Option<String> {
         let (peer, other) = match self.census.verdict() {
             Verdict::Serve => return None,
             Verdict::Stop { node, id } => (self.gossip.name_of(node)?, id),
             Verdict::Join(id) => ("the majority", id),
         };
-        Some(ClusterError::Conflict {
-            own: self.cluster()?,
-            peer: peer.to_owned(),
-            other,
-        })
+        let own = self.cluster()?;
+        Some(format!(
+            "this node belongs to cluster {own} and {peer} to cluster {other}, and neither is \
+             known to have a majority. Decide which cluster's data to keep, and follow \
+             'Journals from another cluster' in hubcast's src/docs/replicated-log.md"
+        ))
     }
 
     /// Rejects a client's request if this node has stopped serving.
@@ -233,7 +237,7 @@ impl<W: Workload> Running<W> {
         self.census.ask_again();
         Err(Refusal {
             code: ErrorCode::TemporarilyUnavailable,
-            text: conflict.reason(),
+            text: conflict,
         })
     }
 
@@ -271,7 +275,10 @@ impl<W: Workload> Running<W> {
         let old = previous
             .cluster()
             .expect("a conflict should imply a cluster ID");
-        let error = ClusterError::SetAside { old, new, file };
+        let reason = format!(
+            "this node belonged to cluster {old}, but a majority of the voters belongs to cluster \
+             {new}, which it has now joined without its data"
+        );
 
         // The waiting requests may yet take effect in the old cluster, so their clients get a
         // timeout, the only error that leaves the outcome open.
@@ -279,10 +286,12 @@ impl<W: Workload> Running<W> {
         for (client, msg_id) in previous.take_clients() {
             effects.reply_to(&client, &msg_id, "error", |body| {
                 body.count("code", ErrorCode::Timeout as u8);
-                body.text("text", &error.reason());
+                body.text("text", &reason);
             });
         }
-        self.cluster_error = Some(error);
+        self.core
+            .events
+            .push(Event::ClusterChanged { file, reason });
         self.logged_conflict = None;
 
         // This node has none of the new log, so it must not count towards a majority yet.

@@ -4,7 +4,6 @@
 //! request also gets an error reply.
 
 use super::{Node, Running, State, init};
-use crate::event;
 use crate::item::Effects;
 use crate::json::Json;
 use crate::message::{self, BYTE_ORDER_MARK, Message, Refusal};
@@ -58,7 +57,7 @@ impl<W: Workload> Node<W> {
             && !is_addressed_to(message, &node.id)
         {
             let id = &node.id;
-            let dest = event::clip(message.dest);
+            let dest = message::clip(message.dest);
             let reason = format!("this node is {id}, but the message is addressed to {dest}");
             node.core.report_ignored(message, &reason);
             return Ok(());

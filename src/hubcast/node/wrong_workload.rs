@@ -9,9 +9,9 @@ use crate::item::Name;
 use crate::json::Json;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
 use crate::workload::Workload;
-use crate::workload::broadcast::{Broadcast, GSet};
 use crate::workload::counter::{GCounter, PnCounter};
 use crate::workload::echo::Echo;
+use crate::workload::json_set::{JsonBroadcast, JsonGSet};
 use crate::workload::lin_kv::LinKv;
 use crate::workload::list_append::TxnListAppend;
 use crate::workload::log::Log;
@@ -83,10 +83,10 @@ impl Offer {
 
 fn request_types(workload: Name) -> &'static [&'static str] {
     match workload {
-        Name::Broadcast => Broadcast::REQUESTS,
+        Name::Broadcast => JsonBroadcast::REQUESTS,
         Name::Echo => Echo::REQUESTS,
         Name::UniqueIds => UniqueIds::REQUESTS,
-        Name::GSet => GSet::REQUESTS,
+        Name::GSet => JsonGSet::REQUESTS,
         Name::GCounter => GCounter::REQUESTS,
         Name::PnCounter => PnCounter::REQUESTS,
         Name::Kafka => Log::REQUESTS,

@@ -2,15 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::Origin;
 use super::parts::group;
+use super::{Origin, ProcessId};
 use crate::item::interval_set::IntervalSet;
 use crate::item::{Digest, Ranges, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
 use crate::message::Fields;
-
-/// A node's index and epoch: the start of an [`Origin`].
-type Process = [u64; 2];
 
 /// The first and the last of some consecutive command numbers.
 type NumberRange = (i64, i64);
@@ -20,33 +17,33 @@ type NumberRange = (i64, i64);
 /// A retried command may be committed twice. Consecutive numbers share a range, so a process takes
 /// about 100 bytes however many commands it sends.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct AppliedCommands(BTreeMap<Process, IntervalSet>);
+pub struct AppliedCommands(BTreeMap<ProcessId, IntervalSet>);
 
 /// The maximum JSON size of a range and its process, in bytes: five numbers of up to 19 digits.
 const MAX_RANGE: usize = 128;
 
 impl AppliedCommands {
     /// Adds a command. Returns whether it is new.
-    pub fn insert(&mut self, [node, epoch, number]: Origin) -> bool {
-        let numbers = self.0.entry([node, epoch]).or_default();
+    pub fn insert(&mut self, Origin { process, number }: Origin) -> bool {
+        let numbers = self.0.entry(process).or_default();
         numbers.insert(number.cast_signed())
     }
 
     /// Adds all earlier commands from the same process.
-    pub fn insert_below(&mut self, [node, epoch, number]: Origin) {
+    pub fn insert_below(&mut self, Origin { process, number }: Origin) {
         if number > 0 {
-            self.insert_range([node, epoch], (0, number.cast_signed() - 1));
+            self.insert_range(process, (0, number.cast_signed() - 1));
         }
     }
 
-    fn insert_range(&mut self, process: Process, (first, last): NumberRange) {
+    fn insert_range(&mut self, process: ProcessId, (first, last): NumberRange) {
         self.0.entry(process).or_default().insert_range(first, last);
     }
 
     /// Whether a command was applied.
-    pub fn contains(&self, [node, epoch, number]: Origin) -> bool {
+    pub fn contains(&self, Origin { process, number }: Origin) -> bool {
         self.0
-            .get(&[node, epoch])
+            .get(&process)
             .is_some_and(|numbers| numbers.contains(number.cast_signed()))
     }
 
@@ -66,7 +63,7 @@ impl AppliedCommands {
         }
     }
 
-    fn into_ranges(self) -> impl Iterator<Item = (Process, NumberRange)> {
+    fn into_ranges(self) -> impl Iterator<Item = (ProcessId, NumberRange)> {
         self.0.into_iter().flat_map(|(process, numbers)| {
             let ranges: Vec<_> = numbers.ranges().collect();
             ranges.into_iter().map(move |range| (process, range))
@@ -82,7 +79,7 @@ impl AppliedCommands {
     pub fn write(&self, name: &'static str, out: &mut Object<'_>) {
         out.list(name, &self.0, |(process, numbers), out| {
             json::object(out, |out| {
-                write_numbers(process, out.field("node"));
+                write_numbers(&[process.node as u64, process.epoch], out.field("node"));
                 Ranges(numbers.ranges().collect()).write(out.field("numbers"));
             });
         });
@@ -96,15 +93,17 @@ impl AppliedCommands {
             for (first, last) in ranges {
                 numbers.insert_range(first, last);
             }
-            Some((read_numbers(json.get("node")?)?, numbers))
+            let [node, epoch] = read_numbers(json.get("node")?)?;
+            let node = node as usize;
+            Some((ProcessId { node, epoch }, numbers))
         });
         Some(AppliedCommands(processes.ok()?.into_iter().collect()))
     }
 }
 
 /// Collects ranges of numbers, each with its node's index and epoch.
-impl FromIterator<(Process, NumberRange)> for AppliedCommands {
-    fn from_iter<I: IntoIterator<Item = (Process, NumberRange)>>(ranges: I) -> AppliedCommands {
+impl FromIterator<(ProcessId, NumberRange)> for AppliedCommands {
+    fn from_iter<I: IntoIterator<Item = (ProcessId, NumberRange)>>(ranges: I) -> AppliedCommands {
         let mut commands = AppliedCommands::default();
         for (process, range) in ranges {
             commands.insert_range(process, range);

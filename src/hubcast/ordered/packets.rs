@@ -1,6 +1,5 @@
 //! Exchanging packets with other nodes: commands travel to a voter, and results travel back.
 
-use super::origin::RequestId;
 use super::transport::Arrival;
 use super::{Letter, OrderedCommands, Origin, Packet, StateMachine};
 use crate::item::Effects;
@@ -103,13 +102,13 @@ impl<M: StateMachine> OrderedCommands<M> {
     ) {
         match arrival {
             Arrival::Packet(packet) => {
-                if let Letter::<M>::Answer {
+                if let Letter::<M>::Reply {
                     origin,
                     reply,
                     leader,
                 } = packet.letter
                 {
-                    let number = RequestId::from(origin).number;
+                    let number = origin.number;
                     self.requests.handle_reply(number, leader);
                     self.reply(origin, &reply, effects);
                 }
@@ -160,12 +159,12 @@ impl<M: StateMachine> OrderedCommands<M> {
         // Tell the node where to send its next command. A voter that is not active yet names voter
         // 0, which leads the first term.
         let leader = self.leader().unwrap_or(0);
-        let letter = Letter::Answer {
+        let letter = Letter::Reply {
             origin,
             reply: reply(),
             leader,
         };
-        let node = RequestId::from(origin).process.node;
+        let node = origin.process.node;
         self.transport
             .send(effects.now, node, letter, command.is_retry);
         self.flush(effects);

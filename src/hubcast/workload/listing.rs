@@ -122,10 +122,10 @@ mod tests {
     use crate::test_random::Random;
     use crate::time::Instant;
     use crate::workload::Workload;
-    use crate::workload::broadcast::Broadcast;
+    use crate::workload::json_set::{JsonBroadcast, Value};
 
     /// The values that a `read` returns, sorted.
-    fn read(state: &mut Broadcast) -> Vec<i64> {
+    fn read(state: &mut JsonBroadcast) -> Vec<i64> {
         let request = br#"{"src":"c1","dest":"n1","body":{"type":"read","msg_id":7}}"#;
         let request = Json::parse(request).unwrap();
         let request = Message::read(&request).unwrap();
@@ -145,13 +145,13 @@ mod tests {
     #[ignore = "slow: ./run.sh test-long"]
     fn reads_list_each_value_once_across_merges_and_restarts() {
         let mut random = Random(0x2545_f491_4f6c_dd1d);
-        let mut state = Broadcast::default();
+        let mut state = JsonBroadcast::default();
         for _ in 0..20_000 {
             match random.below(100) {
                 0 => {
                     // A restart restores the state from its snapshot, or loses it.
                     let pieces: Vec<_> = state.pieces().collect();
-                    state = Broadcast::default();
+                    state = JsonBroadcast::default();
                     pieces
                         .iter()
                         .filter(|_| random.below(20) > 0)
@@ -159,11 +159,11 @@ mod tests {
                 }
                 1..20 => {
                     let expected: Vec<i64> =
-                        state.values().ranges().flat_map(|(a, b)| a..=b).collect();
+                        state.integers().ranges().flat_map(|(a, b)| a..=b).collect();
                     assert_eq!(read(&mut state), expected);
                 }
                 _ => {
-                    state.merge(&(random.below(3000) as i64 - 1000));
+                    state.merge(&Value::Int(random.below(3000) as i64 - 1000));
                 }
             }
         }

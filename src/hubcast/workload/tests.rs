@@ -1,8 +1,7 @@
 //! Tests that merging is a join in every workload: commutative, associative and idempotent.
 
-use super::broadcast::{Broadcast, GSet};
 use super::counter::{GCounter, PnCounter};
-use super::json_set::{JsonBroadcast, JsonGSet};
+use super::json_set::{JsonBroadcast, JsonGSet, Value};
 use super::log::Log;
 use super::txn::Txn;
 use super::unique_ids::UniqueIds;
@@ -138,8 +137,8 @@ fn check_merging<W: Workload>(requests: &[&str]) {
 
 #[test]
 fn sets_merge_by_union() {
-    check_merging::<Broadcast>(&[r#""type":"broadcast","message":#"#]);
-    check_merging::<GSet>(&[r#""type":"add","element":#"#]);
+    check_merging::<JsonBroadcast>(&[r#""type":"broadcast","message":#"#]);
+    check_merging::<JsonGSet>(&[r#""type":"add","element":#"#]);
     check_merging::<JsonBroadcast>(&[
         r#""type":"broadcast","message":#"#,
         r#""type":"broadcast","message":[0,#]"#,
@@ -194,9 +193,11 @@ fn missing_from<W: Workload>(behind: &W, ahead: &W) -> Vec<W::Item> {
 
 #[test]
 fn a_neighbour_that_lacks_a_few_sparse_values_is_sent_few() {
-    let values: Vec<i64> = (0..5000).map(|number| number * 1_000_003).collect();
-    let lacking = [values[7], values[3000], values[4999]];
-    let behind = merge_all::<Broadcast>(values.iter().filter(|value| !lacking.contains(value)));
+    let values: Vec<Value> = (0..5000)
+        .map(|number| Value::Int(number * 1_000_003))
+        .collect();
+    let lacking = [&values[7], &values[3000], &values[4999]];
+    let behind = merge_all::<JsonBroadcast>(values.iter().filter(|value| !lacking.contains(value)));
     let missing = missing_from(&behind, &merge_all(&values));
     assert!(lacking.iter().all(|value| missing.contains(value)));
     let sent = missing.len();

@@ -27,6 +27,9 @@ pub struct Simulation {
     names: Vec<String>,
     /// One log per node, or none if the run has no directory.
     logs: Vec<NodeLog>,
+    /// Each node's events for the operator that no log has yet, such as who won the election during
+    /// a warm-up.
+    unlogged: Vec<Vec<Event>>,
     /// When the current run began, on the cluster's clock.
     pub began: Duration,
     /// Whether a restarted node reads a wall clock that follows virtual time. Otherwise its clock
@@ -47,6 +50,7 @@ impl Simulation {
     ) -> Result<Simulation, Failure> {
         let mut simulation = Simulation {
             cluster: Cluster::new(names.len(), config),
+            unlogged: vec![Vec::new(); names.len()],
             names,
             logs: Vec::new(),
             began: Duration::ZERO,
@@ -79,18 +83,19 @@ impl Simulation {
     pub fn take_events(&mut self, node: usize) -> Result<Vec<Event>, Failure> {
         let now = self.now();
         let events: Vec<Event> = std::iter::from_fn(|| self.cluster.poll_event(node)).collect();
+        let (for_operator, mut to_log): (Vec<_>, Vec<_>) =
+            events.iter().partition(|event| event.is_for_operator());
+        self.unlogged[node].extend(for_operator.into_iter().cloned());
+
         let Some(log) = self.logs.get_mut(node) else {
             return Ok(events);
         };
 
-        let error = self.cluster.poll_cluster_error(node);
-        let notices = std::iter::from_fn(|| self.cluster.poll_notice(node));
-        let lines = events
-            .iter()
-            .map(Event::to_string)
-            .chain(notices.map(|notice| notice.to_string()))
-            .chain(error.map(|error| error.to_string()));
-        for line in lines {
+        let unlogged = std::mem::take(&mut self.unlogged[node]);
+        to_log.extend(&unlogged);
+
+        let level = self.cluster.log_level();
+        for line in to_log.iter().flat_map(|event| event.lines(level)) {
             let starts_line = true;
             log.write(now, format!("{line}\n").as_bytes(), starts_line)
                 .map_err(Failure::cannot_write)?;

@@ -7,7 +7,7 @@ use super::Patch;
 pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "a batch departs when its newest item is due",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "|oldest| oldest.min(created)",
         wrong: "|oldest| oldest.max(created)",
     },
@@ -25,43 +25,43 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         name: "late items do not wait for others",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "let is_late = waited > self.target;",
         wrong: "let is_late = false;",
     },
     Patch {
         name: "no slots",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "if !self.prefers_slots() {",
         wrong: "if !self.prefers_slots() || true {",
     },
     Patch {
         name: "items that miss their slot wait for the next one",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "&& slots.next <= latest_slot",
         wrong: "&& (slots.next <= latest_slot || true)",
     },
     Patch {
         name: "a slow trip does not count as waiting time",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "self.time_lost_in_transit(trip);",
         wrong: "self.time_lost_in_transit(trip) * 0;",
     },
     Patch {
         name: "items that are early for a slot do not wait for it",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "oldest + self.longest_wait_for_slot();",
         wrong: "oldest + self.lazy_period();",
     },
     Patch {
         name: "the worst link's variation counts for all links",
-        file: "src/hubcast/gossip/timetable/network.rs",
+        file: "src/hubcast/gossip/schedule/network.rs",
         right: "variation_sum += trip.variation();",
         wrong: "variation_sum = trip.variation().max(variation_sum / u32::max(variation_count, 1)) * (variation_count + 1);",
     },
     Patch {
         name: "no part of the promise is reserved for batching",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "left_by_fast_trip / MIN_PERIOD_DIVISOR",
         wrong: "left_by_fast_trip * 0",
     },
@@ -165,7 +165,7 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "a message from a suspect triggers no probe",
         file: "src/hubcast/link/receive.rs",
-        right: "not that it can receive.\n            self.probe_if_suspect(now, ResendCause::PeerActive);",
+        right: "not that it can receive.\n            self.probe_if_suspect(now, RetransmitCause::PeerActive);",
         wrong: "",
     },
     Patch {
@@ -296,7 +296,7 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         name: "a target out of reach ends batching",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        file: "src/hubcast/gossip/schedule/children_schedule.rs",
         right: "round_trip > self.target + MARGIN",
         wrong: "round_trip > self.target + MARGIN && false",
     },

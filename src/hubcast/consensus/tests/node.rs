@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 
 use super::super::{Committed, Entry, Founding, Message, Record, Replica};
 use crate::limits::{Limit, Limits};
-use crate::ordered::AppliedCommands;
+use crate::ordered::{AppliedCommands, Origin};
 
 /// A client's command. Each is proposed at only one voter.
 pub type Command = u32;
@@ -52,13 +52,13 @@ pub struct State {
 impl State {
     fn apply(&mut self, index: u64, command: Command) {
         self.committed.insert(index, command);
-        if self.applied.insert([0, 0, command.into()]) {
+        if self.applied.insert(Origin::new(0, 0, command.into())) {
             self.executed.push(command);
         }
     }
 
     pub fn has_applied(&self, command: Command) -> bool {
-        self.applied.contains([0, 0, command.into()])
+        self.applied.contains(Origin::new(0, 0, command.into()))
     }
 }
 

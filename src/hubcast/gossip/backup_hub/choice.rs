@@ -4,8 +4,8 @@
 
 use super::BackupHubs;
 use crate::gossip::neighbours::{Neighbours, PARENT};
-use crate::gossip::reach::{ROOT_GROUP, Reach};
 use crate::item::Item;
+use crate::link::{ROOT_GROUP, Reach};
 use crate::time::Instant;
 
 /// The links that a node has chosen, and where they lead.

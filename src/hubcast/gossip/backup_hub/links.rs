@@ -62,7 +62,9 @@ impl<I: Item> Neighbour<I> {
             backup.own_need.end();
         } else {
             backup.own_need.start();
-            events.push(Event::StandIn(self.id.clone()));
+            events.push(Event::BackupLink {
+                peer: self.id.clone(),
+            });
         }
         self.apply_needs(was_open, own_position);
 

@@ -49,10 +49,10 @@ use std::time::Duration;
 
 use super::is_due;
 use super::neighbours::{Neighbours, PARENT};
-use super::reach::{ROOT_GROUP, Reach};
 use super::search::{Role, Search, Situation};
 use crate::event::Events;
 use crate::item::{Item, Ranges};
+use crate::link::{ROOT_GROUP, Reach};
 use crate::time::Instant;
 use deferrals::Deferrals;
 use news::NEWS_DELAY;

@@ -8,8 +8,9 @@ use std::time::Duration;
 use super::BackupHubs;
 use crate::gossip::link_kind::LinkKind;
 use crate::gossip::neighbours::{Neighbour, Neighbours};
-use crate::gossip::reach::{self, Reach};
+use crate::gossip::reach;
 use crate::item::{Item, Ranges};
+use crate::link::Reach;
 use crate::time::Instant;
 
 /// How long news of a fault waits to piggyback on a delta.

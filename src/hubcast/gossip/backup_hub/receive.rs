@@ -6,9 +6,9 @@ use super::choice::needs_bridge;
 use crate::gossip::detector::Doubt;
 use crate::gossip::link_kind::LinkKind;
 use crate::gossip::neighbours::Neighbours;
-use crate::gossip::reach::{ROOT_GROUP, Reach};
 use crate::gossip::search;
 use crate::item::Item;
+use crate::link::ROOT_GROUP;
 use crate::link::Segment;
 use crate::time::Instant;
 
@@ -21,7 +21,6 @@ impl BackupHubs {
         neighbours: &mut Neighbours<I>,
         from: usize,
         segment: &Segment<I>,
-        reach: Reach,
         has_restarted: bool,
     ) -> Option<Doubt> {
         let own_position = neighbours.own_position();
@@ -40,8 +39,9 @@ impl BackupHubs {
 
         // Any news about the sender may change which links are best.
         neighbour.contact.heard_at = now;
-        if neighbour.contact.reach != reach || neighbour.kind != old_kind || is_search_reply {
-            neighbour.contact.reach = reach;
+        if neighbour.contact.reach != segment.reach || neighbour.kind != old_kind || is_search_reply
+        {
+            neighbour.contact.reach = segment.reach.clone();
             self.update_soon(now);
         }
         if neighbour.kind.is_needed_by_peer() {

@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use crate::gossip::is_due;
-use crate::gossip::timetable::{Announcement, Load};
+use crate::gossip::schedule::{Announcement, Load};
 use crate::link::{RoundTrip, Segment};
 use crate::time::Instant;
 
@@ -103,7 +103,7 @@ impl Pulse {
         }
 
         // The next delta is overdue once it is later than a lull or jitter would explain.
-        let announcement = delta.next.map(Announcement::from_millis);
+        let announcement = delta.next_flush.map(Announcement::from_millis);
         let expected_at = now + time_to_next_delta(announcement, trip.smoothed(), target);
         let lull = Duration::from_secs_f64(lull_seconds).max(MIN_LULL);
         self.overdue_at = Some(expected_at + lull.max(self.half_of_tail()));
@@ -184,7 +184,7 @@ fn time_to_next_delta(
     target: Duration,
 ) -> Duration {
     match announcement {
-        // A slot is an announced flush time (`timetable/mod.rs`). This one is less than a round
+        // A slot is an announced flush time (`schedule/mod.rs`). This one is less than a round
         // trip away, so the children aim for the one after, and the hub may have nothing to send
         // before then.
         Some(Announcement { next, period }) if next < round_trip => next + period,
@@ -201,6 +201,7 @@ fn time_to_next_delta(
 mod tests {
     use super::*;
     use crate::json::Json;
+    use crate::link::NextFlush;
     use crate::message::Fields;
 
     const fn ms(millis: u64) -> Duration {
@@ -225,15 +226,22 @@ mod tests {
     }
 
     /// Handles a delta with 50 new items, sent and received at these milliseconds.
-    fn receive(pulse: &mut Pulse, [sent, now]: [u64; 2], next: Option<(u64, u64)>) {
+    fn receive(pulse: &mut Pulse, [sent, now]: [u64; 2], next_flush: Option<NextFlush>) {
         let delta = delta(sent..sent + 50, sent);
-        handle(pulse, now, &Segment { next, ..delta });
+        handle(
+            pulse,
+            now,
+            &Segment {
+                next_flush,
+                ..delta
+            },
+        );
     }
 
     /// Returns how long after a delta with this announcement the next is overdue.
-    fn overdue_after(next: Option<(u64, u64)>) -> Duration {
+    fn overdue_after(next_flush: Option<NextFlush>) -> Duration {
         let mut pulse = Pulse::default();
-        receive(&mut pulse, [900, 1000], next);
+        receive(&mut pulse, [900, 1000], next_flush);
         pulse.poll_timeout().unwrap() - Instant::from_millis(1000)
     }
 
@@ -298,11 +306,23 @@ mod tests {
     #[test]
     fn a_delta_is_overdue_after_a_period_and_a_lull() {
         assert_eq!(overdue_after(None), ms(1500 + 280));
-        assert_eq!(overdue_after(Some((900, 1450))), ms(900 + 280));
+        assert_eq!(
+            overdue_after(Some(NextFlush {
+                due_in_ms: 900,
+                period_ms: 1450
+            })),
+            ms(900 + 280)
+        );
     }
 
     #[test]
     fn a_slot_that_no_child_can_make_may_pass_in_silence() {
-        assert_eq!(overdue_after(Some((10, 1450))), ms(10 + 1450 + 280));
+        assert_eq!(
+            overdue_after(Some(NextFlush {
+                due_in_ms: 10,
+                period_ms: 1450
+            })),
+            ms(10 + 1450 + 280)
+        );
     }
 }

@@ -308,7 +308,7 @@ impl Search {
         }
 
         // The nodes below do not look for a node that is in contact, so a doubt is settled quickly.
-        if sent.unanswered > 0 {
+        if sent.missed_replies > 0 {
             return MIN_PAUSE;
         }
 

@@ -100,7 +100,7 @@ fn a_node_that_stops_replying_is_searched_for_after_one_pause() {
         // One pause until n1's next probe, and a few seconds to repeat it and tell the others.
         let packets = cluster.run(Duration::from_secs(40));
         let news = packets.iter().rfind(|it| (it.src, it.dest) == (1, 4));
-        let is_unreached = news.is_some_and(|news| news.reach.unreached.contains(5));
+        let is_unreached = news.is_some_and(|news| news.segment.reach.unreached.contains(5));
         assert!(is_unreached, "n4 should look for n5 after {}", old.now);
     }
 }

@@ -175,6 +175,6 @@ fn a_dead_distant_leaf_does_not_set_the_pace() {
         cluster.broadcast(1, item);
     }
 
-    cluster.run(Config::default().within);
+    cluster.run(Config::default().latency_target);
     assert!(cluster.is_settled());
 }

@@ -33,7 +33,11 @@ fn values_meet_the_target_again_after_a_stall() {
             load(&mut cluster, 200..202, ms(1500));
 
             for item in 300..310 {
-                load(&mut cluster, item..item + 1, Config::default().within);
+                load(
+                    &mut cluster,
+                    item..item + 1,
+                    Config::default().latency_target,
+                );
                 assert!(
                     cluster.held().all(|(_, held)| held.contains(&item)),
                     "{item} is late: latency {latency} ms, {delay} ms more after {start} items"

@@ -269,7 +269,7 @@ impl End {
         segment.echo = segment.echo.map(|_| NOW.as_micros());
         match self.link.handle_segment(NOW, &segment) {
             Ok(_) => {}
-            Err(LinkError::FromThePast { .. }) => return None,
+            Err(LinkError::StaleSegment { .. }) => return None,
             Err(LinkError::Wrong(_)) => return Some("a link refused a segment of another link"),
         }
         for item in segment.items {
@@ -342,8 +342,8 @@ impl End {
         let link = &mut self.link;
         link.stats = LinkStats::default();
         link.round_trip = RoundTrip::default();
-        link.resend_cause = ResendCause::default();
-        link.prober.cause = ResendCause::default();
+        link.retransmit_cause = RetransmitCause::default();
+        link.prober.cause = RetransmitCause::default();
         if link.redundant_deltas > 0 {
             link.redundant_deltas = REDUNDANT_DELTAS;
         }
@@ -358,7 +358,7 @@ impl End {
         link.sync_bytes = 0;
         for flight in &mut link.outgoing.flights {
             flight.sent_at = NOW;
-            flight.is_resent = false;
+            flight.is_retransmitted = false;
             // All that matters is whether the payload is large.
             let is_large = link.limits.is_exceeded(Limit::RedundantBytes, flight.load);
             flight.load = if is_large { 1 << 10 } else { 0 };

@@ -185,7 +185,7 @@ impl Player {
             ("elicit ack", _) => link.elicit_ack(),
             ("ping", _) => link.ping(),
             ("ping routinely", _) => link.ping_routinely(self.now),
-            ("probe if suspect", _) => link.probe_if_suspect(self.now, ResendCause::Recovery),
+            ("probe if suspect", _) => link.probe_if_suspect(self.now, RetransmitCause::Recovery),
             ("probe before sync", _) => link.probe_before_sync(),
             ("request echo", _) => link.request_echo(),
             ("request digest", _) => link.request_digest(),
@@ -216,7 +216,7 @@ impl Player {
         let before = self.link.clone();
         let effects = match self.link.handle_segment(self.now, &segment) {
             Ok(effects) => effects,
-            Err(LinkError::FromThePast { epoch, peer }) => {
+            Err(LinkError::StaleSegment { epoch, peer }) => {
                 return self.effects.push(format!("stale: {epoch} is below {peer}"));
             }
             Err(LinkError::Wrong(why)) => {
@@ -225,7 +225,9 @@ impl Player {
             }
         };
         let names = [
-            effects.former_life.then(|| "former life".to_owned()),
+            effects
+                .knew_earlier_incarnation
+                .then(|| "former life".to_owned()),
             effects.healthy.then(|| "healthy".to_owned()),
             effects.restarted.then(|| "restarted".to_owned()),
             effects.trip.map(|trip| format!("trip {}", millis(trip))),
@@ -295,7 +297,7 @@ impl Player {
             "received" => link.received().to_string(),
             "round trip" => millis(link.round_trip.smoothed()),
             "duplicates" => link.stats.duplicates.to_string(),
-            "holes" => link.stats.holes.to_string(),
+            "holes" => link.stats.gaps.to_string(),
             "retransmitted" => link.stats.retransmitted.to_string(),
             _ => panic!("expected the effect '{fact}', got {:?}", self.effects),
         };
@@ -345,7 +347,7 @@ fn read(text: &str, defaults: &Segment<u32>) -> Segment<u32> {
             "ts" => segment.ts = Some(number(value()).saturating_mul(1000)),
             "echo" => segment.echo = Some(number(value()).saturating_mul(1000)),
             "missing" => segment.missing = value().split(',').map(range).collect(),
-            "next" => segment.next = Some((number(value()), 0)),
+            "next" => segment.transfer_ms = Some(number(value())),
             "probe" => segment.probe = true,
             _ => panic!("there is no field '{name}'"),
         }

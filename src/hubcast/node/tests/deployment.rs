@@ -9,6 +9,7 @@ use std::ops::Range;
 use super::clusters::{await_reply, start};
 use super::network::{Network, ms};
 use crate::consensus::MAX_VOTERS;
+use crate::event::{Event, Level};
 use crate::item::Name;
 use crate::limits::{Limit, Limits};
 use crate::test_random::Random;
@@ -219,12 +220,12 @@ impl Deployment {
 
     fn read_logs(&mut self) {
         for (index, node) in self.network.nodes.iter_mut().enumerate() {
-            while let Some(notice) = node.poll_notice() {
-                if notice.to_string().contains("event=admitted") {
+            while let Some(event) = node.poll_event() {
+                if event == Event::Admitted {
                     self.admitted.insert(index);
                 }
+                self.has_error |= event.level() == Level::Error;
             }
-            self.has_error |= node.poll_cluster_error().is_some();
         }
     }
 

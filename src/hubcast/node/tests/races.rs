@@ -88,7 +88,7 @@ fn a_change_of_clusters_leaves_no_timer_in_the_past() {
         while node.poll_transmit(&mut Vec::new()) {}
     }
 
-    let error = node.poll_cluster_error().unwrap().to_string();
+    let error = take_error(&mut *node).unwrap().to_string();
     assert!(error.contains("event=cluster-changed"), "{error}");
     assert!(node.poll_timeout().unwrap() > ms(30));
 }

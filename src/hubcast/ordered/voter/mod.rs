@@ -37,8 +37,9 @@ use std::time::Duration;
 use super::VOTERS;
 use super::transport::Pong;
 use super::wire::{Letter, Packet};
-use crate::cluster::{ClusterError, ClusterId, Status};
+use crate::cluster::{ClusterId, Status};
 use crate::consensus::{Committed, Founding, Message, Record, Replica};
+use crate::event::describe_blocked_shrink;
 use crate::item::{Item, NodeInfo};
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
@@ -421,7 +422,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Describes what is blocking a commit, for error messages.
     pub fn describe_missing(&self) -> String {
         if let Some(voters) = self.replica().and_then(Replica::needed_voters) {
-            return ClusterError::ShrinkBlocked { voters }.reason();
+            return describe_blocked_shrink(voters);
         }
 
         match &self.stage {

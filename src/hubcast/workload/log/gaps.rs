@@ -23,7 +23,7 @@ use crate::time::Instant;
 use crate::workload::Workload;
 
 /// The origin of a tombstone. No process has epoch 0, so any real entry outranks it.
-pub(super) const TOMBSTONE: Origin = [0; 3];
+pub(super) const TOMBSTONE: Origin = Origin::new(0, 0, 0);
 
 /// How long the gaps must stay the same before they are reported, and the time between reports.
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);

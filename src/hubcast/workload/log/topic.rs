@@ -128,6 +128,5 @@ impl Topic {
 
 /// Orders entries that share an offset. The higher epoch wins, and then the lower origin.
 fn rank(origin: Origin) -> (u64, Reverse<Origin>) {
-    let [_, epoch, _] = origin;
-    (epoch, Reverse(origin))
+    (origin.process.epoch, Reverse(origin))
 }

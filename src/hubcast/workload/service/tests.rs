@@ -144,7 +144,7 @@ fn command(number: u64, first_waiting: u64, body: &str) -> Command<lin_kv::Comma
     let body = format!("{{{body}}}");
     let json = Json::parse(body.as_bytes()).unwrap();
     Command {
-        origin: [3, 17, number],
+        origin: crate::ordered::Origin::new(3, 17, number),
         first_waiting,
         command: Item::read(&json).unwrap_or_else(|| panic!("{body} should be a command")),
     }

@@ -1,4 +1,4 @@
-//! Announces batches: the values that a node holds back, to [flush](hubcast::gossip::timetable)
+//! Announces batches: the values that a node holds back, to [flush](hubcast::gossip::schedule)
 //! them together later.
 //!
 //! Nodes do not log when they start a batch or move its flush. To detect both, the tracer forecasts
@@ -54,7 +54,9 @@ impl Tracer<'_> {
         let after = self.forecast_schedule(node, src);
 
         if node == HUB {
-            let has_flushed = events.contains(&Event::Departs(Direction::Leaves));
+            let has_flushed = events.contains(&Event::Flush {
+                towards: Direction::Leaves,
+            });
             if before.flush_at.is_none() {
                 // No batch was pending, so the sentences about earlier batches stay for good.
                 self.announcements.clear();
@@ -83,7 +85,7 @@ impl Tracer<'_> {
         }
 
         let (direction, now) = (direction_of(node), self.last_event);
-        let has_flushed = events.contains(&Event::Departs(direction));
+        let has_flushed = events.contains(&Event::Flush { towards: direction });
         if has_flushed || self.forecast_flush(node, direction).is_none() {
             self.transcript
                 .open_batches(node)

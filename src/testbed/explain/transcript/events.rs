@@ -3,8 +3,7 @@
 //! Most events are about a [link](hubcast::link), whose documentation explains suspects, probes,
 //! gaps and offsets.
 
-use hubcast::event::{Awaited, Direction, Event, SyncCause};
-use hubcast::link::ResendCause;
+use hubcast::event::{Direction, Event, RetransmitCause, SyncCause};
 
 use super::packet::has_items;
 use super::{HUB, LaneMark, Style, Topic, Tracer, cluster};
@@ -19,11 +18,16 @@ impl Tracer<'_> {
 
         self.note_end_of_batch(node, &events);
         for event in &events {
-            if matches!(event, Event::Departs(Direction::Leaves)) {
+            if matches!(
+                event,
+                Event::Flush {
+                    towards: Direction::Leaves
+                }
+            ) {
                 self.describe_flush(node);
             }
             self.describe_decision(node, event, &events);
-            if let Some(words) = self.describe_event(node, event, &events) {
+            if let Some(words) = self.describe_event(node, event) {
                 self.line(Style::Plain, &[(node, LaneMark::Event)], &words);
             }
         }
@@ -45,15 +49,21 @@ impl Tracer<'_> {
     /// Adds a sentence if `event` is a decision to send a gap report, a retransmission or a digest.
     fn describe_decision(&mut self, node: usize, event: &Event, turn: &[Event]) {
         let (peer, action, note) = match event {
-            Event::Hole(peer, missing, _) => {
-                let note = format!(": offset {missing} is missing and overdue");
+            Event::Gap { peer, offset, .. } => {
+                let note = format!(": offset {offset} is missing and overdue");
                 (peer, format!("reports a gap to {peer}"), note)
             }
-            Event::Resent(peer, offset, items) => {
-                let (action, note) = self.describe_resend(node, peer, *offset, *items, turn);
+            Event::Retransmitted {
+                peer,
+                offset,
+                items,
+                cause,
+            } => {
+                let (action, note) =
+                    self.describe_resend(node, peer, *offset, *items, *cause, turn);
                 (peer, action, note)
             }
-            Event::SyncCause(peer, cause) => {
+            Event::Sync { peer, cause } => {
                 let note = format!(" ({})", describe_sync_cause(*cause, peer));
                 (peer, format!("sends {peer} its digest"), note)
             }
@@ -69,63 +79,65 @@ impl Tracer<'_> {
     /// Describes a log event, such as "n0 marks n3 as suspect: no ack for 1.61 s". Returns `None`
     /// for decisions to send, and for events that cannot happen in a scripted run, or that the
     /// node's messages already show.
-    ///
-    /// `turn` holds every event from the same turn, because a node logs the reason for a suspicion
-    /// as a separate event.
-    pub(super) fn describe_event(
-        &self,
-        node: usize,
-        event: &Event,
-        turn: &[Event],
-    ) -> Option<String> {
+    pub(super) fn describe_event(&self, node: usize, event: &Event) -> Option<String> {
         let name = cluster::name(node);
         Some(match event {
             // Neighbours that stop replying, and start again.
-            Event::Suspect(peer, _) => {
-                let (awaited, waited_ms) = find_missing_reply(turn, peer)?;
-                let seconds = waited_ms as f64 / 1e3;
+            Event::Suspect {
+                peer,
+                awaited,
+                waited_ms,
+                ..
+            } => {
+                let seconds = *waited_ms as f64 / 1e3;
                 format!("{name} marks {peer} as suspect: no {awaited} for {seconds:.2} s")
             }
-            Event::Healthy(peer) => {
+            Event::Healthy { peer } => {
                 format!("{name} marks {peer} as healthy: it replied, so queued items are sent")
             }
 
             // A node that cannot reach its hub sends its items through another, the backup hub.
-            Event::StandIn(peer) => describe_backup_link(node, peer),
+            Event::BackupLink { peer } => describe_backup_link(node, peer),
 
             // Restarts and catching up.
-            Event::Restarted(peer) => {
+            Event::Restarted { peer } => {
                 format!("{name} detects a restart of {peer}: its epoch is higher than before")
             }
-            Event::Restored(items, epoch) => {
+            Event::Restored { items, epoch } => {
                 let values = plural(*items as usize, "value");
                 format!("{name} reads {values} from its journal and begins incarnation {epoch}")
             }
-            Event::FromThePast(peer, _) => {
+            Event::StaleSegment { peer, .. } => {
                 format!(
                     "{name} ignores a segment from {peer}'s earlier incarnation and sends one ack"
                 )
             }
-            Event::Raised(peer, seen_epoch, epoch) => format!(
-                "{name} begins incarnation {epoch}, because {peer} has seen {seen_epoch}: {name}'s \
+            Event::EpochRaised { peer, seen, epoch } => format!(
+                "{name} begins incarnation {epoch}, because {peer} has seen {seen}: {name}'s \
                  clock was set back"
             ),
 
-            // The "promise" is the latency target: how soon a value should reach every node.
-            Event::PromiseBroken(target, round_trip) => format!(
-                "{name} cannot meet its target: a round trip takes {round_trip} ms and the latency \
-                 target is {target} ms"
+            // The latency target: how soon a value should reach every node.
+            Event::TargetMissed {
+                target_ms,
+                round_trip_ms,
+            } => format!(
+                "{name} cannot meet its target: a round trip takes {round_trip_ms} ms and the \
+                 latency target is {target_ms} ms"
             ),
-            Event::PromiseKept(target, round_trip) => format!(
-                "{name} can meet its target again: a round trip takes {round_trip} ms and the \
-                 latency target is {target} ms"
+            Event::TargetMet {
+                target_ms,
+                round_trip_ms,
+            } => format!(
+                "{name} can meet its target again: a round trip takes {round_trip_ms} ms and the \
+                 latency target is {target_ms} ms"
             ),
             _ => return None,
         })
     }
 
-    /// Words a retransmission of `items` items to `peer`, as an action and a note with the reason,
-    /// which the other events of the `turn` give. If `peer` is a suspect, it is called a probe.
+    /// Words a retransmission of `items` items to `peer`, as an action and a note with the reason.
+    /// If `peer` is a suspect, it is called a probe.
     ///
     /// ```text
     /// n0 retransmits 1 item to n4, from offset 0 (n4 reported a gap)
@@ -137,10 +149,10 @@ impl Tracer<'_> {
         peer: &str,
         offset: u64,
         items: usize,
+        cause: RetransmitCause,
         turn: &[Event],
     ) -> (String, String) {
         let peer_index = cluster::index(peer).unwrap_or_default();
-        let cause = find_resend_cause(turn, peer).unwrap_or_default();
 
         if self.is_suspect(node, peer_index) {
             let reason = describe_cause(cause, peer);
@@ -149,10 +161,11 @@ impl Tracer<'_> {
             return (action, format!(" ({reason}){next}"));
         }
 
-        let is_recovery = |event: &Event| matches!(event, Event::Healthy(to) if to == peer);
+        let is_recovery =
+            |event: &Event| matches!(event, Event::Healthy { peer: to } if to == peer);
         let reason = if turn.iter().any(is_recovery) {
             format!("{peer} is no longer suspect")
-        } else if cause == ResendCause::Backoff {
+        } else if cause == RetransmitCause::Backoff {
             // `peer` is not a suspect, so `Backoff` is only the default cause. This probe is a
             // ping, which checks that `peer` is still alive.
             format!("to ping {peer}")
@@ -166,10 +179,10 @@ impl Tracer<'_> {
 
     /// Returns a clause such as "; next probe in 0.25 s", to follow a probe with this `cause`. It
     /// is empty if no further probe is planned.
-    fn describe_next_probe(&self, node: usize, peer: &str, cause: ResendCause) -> String {
+    fn describe_next_probe(&self, node: usize, peer: &str, cause: RetransmitCause) -> String {
         // The node as a whole schedules round-robin probes, so a link alone cannot predict them. A
         // leaf that received nothing would start them too, but it usually gets a reply.
-        let next = if node == HUB || cause == ResendCause::RoundRobin {
+        let next = if node == HUB || cause == RetransmitCause::RoundRobin {
             let forecast = self.forecast_event(node, |event| is_resend_to(event, peer));
             forecast.map(|(at, _)| at)
         } else {
@@ -225,24 +238,8 @@ impl Tracer<'_> {
     }
 }
 
-/// The reply that `peer` failed to send, and how many milliseconds the node waited for it.
-fn find_missing_reply(turn: &[Event], peer: &str) -> Option<(Awaited, u64)> {
-    turn.iter().find_map(|event| match event {
-        Event::NoAnswer(to, awaited, waited_ms) if to == peer => Some((*awaited, *waited_ms)),
-        _ => None,
-    })
-}
-
-/// Why the node retransmitted to `peer` in this turn.
-fn find_resend_cause(turn: &[Event], peer: &str) -> Option<ResendCause> {
-    turn.iter().find_map(|event| match event {
-        Event::ResendCause(to, cause) if to == peer => Some(*cause),
-        _ => None,
-    })
-}
-
 fn is_resend_to(event: &Event, peer: &str) -> bool {
-    matches!(event, Event::Resent(to, ..) if to == peer)
+    matches!(event, Event::Retransmitted { peer: to, .. } if to == peer)
 }
 
 /// Announces a backup hub, which is an earlier node, or a bridge.
@@ -255,15 +252,15 @@ fn describe_backup_link(node: usize, peer: &str) -> String {
     }
 }
 
-fn describe_cause(cause: ResendCause, peer: &str) -> String {
+fn describe_cause(cause: RetransmitCause, peer: &str) -> String {
     match cause {
-        ResendCause::Missing => format!("{peer} reported a gap"),
-        ResendCause::AckOverdue => "the ack is overdue".into(),
-        ResendCause::Timeout => "timeout".into(),
-        ResendCause::Backoff => "backoff".into(),
-        ResendCause::PeerActive => format!("{peer} can send"),
-        ResendCause::Recovery => "after a recovery".into(),
-        ResendCause::RoundRobin => "round-robin".into(),
+        RetransmitCause::Missing => format!("{peer} reported a gap"),
+        RetransmitCause::AckOverdue => "the ack is overdue".into(),
+        RetransmitCause::Timeout => "timeout".into(),
+        RetransmitCause::Backoff => "backoff".into(),
+        RetransmitCause::PeerActive => format!("{peer} can send"),
+        RetransmitCause::Recovery => "after a recovery".into(),
+        RetransmitCause::RoundRobin => "round-robin".into(),
     }
 }
 

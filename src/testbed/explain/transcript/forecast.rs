@@ -46,7 +46,8 @@ impl Tracer<'_> {
 
     /// Predicts when a node will flush its pending batch, if that will send anything.
     pub(super) fn forecast_flush(&self, node: usize, direction: Direction) -> Option<Instant> {
-        let (at, lines) = self.forecast_event(node, |event| *event == Event::Departs(direction))?;
+        let (at, lines) =
+            self.forecast_event(node, |event| *event == Event::Flush { towards: direction })?;
         let mut lines = lines.split(|byte| *byte == b'\n');
         lines.any(|line| has_items(node, line)).then_some(at)
     }

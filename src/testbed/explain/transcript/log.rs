@@ -17,10 +17,10 @@ impl Tracer<'_> {
     pub(super) fn describe_log_events(&mut self, node: usize, events: &[Event]) {
         for event in events {
             let words = match event {
-                Event::Suspect(..) | Event::Healthy(_) | Event::StandIn(_) => {
-                    self.describe_event(node, event, events)
+                Event::Suspect { .. } | Event::Healthy { .. } | Event::BackupLink { .. } => {
+                    self.describe_event(node, event)
                 }
-                Event::Restored(..) => Some(format!(
+                Event::Restored { .. } => Some(format!(
                     "n{node} reads its log and its term from its journal"
                 )),
                 _ => None,

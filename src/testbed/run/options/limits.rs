@@ -100,7 +100,7 @@ impl Options {
         let has_node_settings = match self.nodes.bin {
             None => node_config(&self.nodes.args).is_ok_and(|config| {
                 let default = Config::default();
-                (config.within, config.hubs) != (default.within, default.hubs)
+                (config.latency_target, config.hubs) != (default.latency_target, default.hubs)
             }),
             Some(_) => !self.nodes.args.is_empty(),
         };
@@ -123,7 +123,7 @@ impl Options {
         if self.nodes.bin.is_some() {
             return None;
         }
-        let within = node_config(&self.nodes.args).ok()?.within;
+        let within = node_config(&self.nodes.args).ok()?.latency_target;
         let network = self.network.latency * self.longest_path();
 
         // Messages from all other nodes may reach one inbox at once, and have to queue there.

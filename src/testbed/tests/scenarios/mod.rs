@@ -212,8 +212,8 @@ impl Scenario {
             }
         };
         while let Some(event) = self.cluster.poll_event(node) {
-            self.raised_epochs += usize::from(matches!(event, Event::Raised(..)));
-            if let Event::Resent(peer, ..) = event {
+            self.raised_epochs += usize::from(matches!(event, Event::EpochRaised { .. }));
+            if let Event::Retransmitted { peer, .. } = event {
                 let peer = cluster::index(&peer).unwrap();
                 let first = self.first_deltas[node * self.nodes() + peer];
                 self.retransmission_ages.push(self.now() - first.unwrap());

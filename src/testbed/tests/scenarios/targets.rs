@@ -15,7 +15,7 @@ fn first_values_meet_the_target_during_the_initial_digests() {
                 values.insert(test.all_values.len() as i64);
                 test.send_value(node);
                 let time = test.run_until_complete(&test.all_nodes(), &values);
-                let within = Config::default().within;
+                let within = Config::default().latency_target;
                 assert!(
                     time <= within,
                     "n{node}'s value should spread within {within:?}, but took {time:?} \
@@ -120,7 +120,7 @@ fn stalls_make_at_most_1_in_1000_values_late_and_by_at_most_50_ms() {
 /// reach every node.
 fn run_changing_load(nodes: usize, hubs: usize, within: Duration) -> Duration {
     let config = Config {
-        within,
+        latency_target: within,
         hubs: Some(hubs),
         ..Config::default()
     };

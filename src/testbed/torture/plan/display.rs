@@ -28,8 +28,8 @@ impl Plan {
             config.workload.name(),
             self.nodes,
             self.hubs(),
-            config.within.as_millis(),
-            config.pace,
+            config.latency_target.as_millis(),
+            config.batch_mode,
         )
     }
 

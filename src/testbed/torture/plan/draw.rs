@@ -109,9 +109,9 @@ fn draw_config(nodes: usize, rng: &mut Rng) -> Config {
     };
 
     if !has_defaults {
-        config.within = draw_ms(rng, 0, 2000);
+        config.latency_target = draw_ms(rng, 0, 2000);
         let modes = [BatchMode::Cheaper, BatchMode::Lazy, BatchMode::Timetable];
-        config.pace = pick(rng, &modes);
+        config.batch_mode = pick(rng, &modes);
         let has_hubs = rng.chance(0.5);
         config.hubs = has_hubs.then(|| 1 + rng.below(nodes as u64) as usize);
     }
@@ -565,7 +565,7 @@ impl Plan {
         }
 
         // Enough time to flush the last value, and for the hub to get the last acks.
-        let spread_time = self.config.within + link::ack_delay(self.config.within);
+        let spread_time = self.config.latency_target + link::ack_delay(self.config.latency_target);
         self.heal = self.heal.max(last.time + spread_time);
 
         let end = self.heal + self.survivors_limit();

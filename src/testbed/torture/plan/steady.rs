@@ -126,7 +126,7 @@ impl Plan {
         };
         let has_hubs = focus != Focus::CatchUp && self.nodes > 5 && rng.chance(0.5);
         self.config.hubs = has_hubs.then(|| 2 + rng.below(self.nodes as u64 / 2) as usize);
-        self.config.within = self.config.within.min(Duration::from_millis(400));
+        self.config.latency_target = self.config.latency_target.min(Duration::from_millis(400));
     }
 
     /// Draws a network that drops nothing. A slow one also shrinks the cluster.

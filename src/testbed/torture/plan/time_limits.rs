@@ -96,7 +96,8 @@ impl Plan {
     /// How long batching can delay a reply. A `kafka` non-voter learns its offsets from entries
     /// relayed by the hubs.
     pub fn batching_time(&self) -> Duration {
-        self.config.within * u32::from(self.traits().has_local_messages) * self.diameter() / 2
+        self.config.latency_target * u32::from(self.traits().has_local_messages) * self.diameter()
+            / 2
     }
 
     /// Whether the [response time](Plan::response_time) is within the node's request deadline. For
@@ -127,7 +128,7 @@ impl Plan {
     /// The extra time needed to push the whole load through small limits and limited bandwidth.
     /// Each round takes a round trip plus a delayed ack.
     fn backlog_time(&self) -> Duration {
-        let round = self.max_backoff() / 3 + link::ack_delay(self.config.within);
+        let round = self.max_backoff() / 3 + link::ack_delay(self.config.latency_target);
         round * self.count_rounds() + self.transmission_time(self.total_demand().bytes)
     }
 
@@ -140,7 +141,7 @@ impl Plan {
         if self.is_simple_partition {
             return SIMPLE_PARTITION_LIMIT;
         }
-        let hop = self.max_backoff() + self.hop_time() + self.config.within;
+        let hop = self.max_backoff() + self.hop_time() + self.config.latency_target;
         MAX_DELAY * 2 + hop * self.diameter() + self.consensus_time() + self.backlog_time()
     }
 
@@ -154,12 +155,12 @@ impl Plan {
     pub fn quiet_limit(&self, complete: Instant) -> Instant {
         let last = complete.max(self.heal + MAX_DELAY * 2);
         let greeting_delay = if self.has_clocks_set_back() {
-            self.config.within * 2
+            self.config.latency_target * 2
         } else {
             Duration::ZERO
         };
         last + greeting_delay
-            + link::ack_delay(self.config.within) * 2
+            + link::ack_delay(self.config.latency_target) * 2
             + self.max_ping_wait(last - Instant::ZERO)
             + self.max_backoff()
             + self.hop_time()
@@ -200,7 +201,7 @@ impl Plan {
     /// with each ping. After `n` pings, the guard has therefore waited 2^n - 1 times the first
     /// pause, which is at least three ack delays.
     fn max_ping_wait(&self, watched: Duration) -> Duration {
-        let ack_delay = link::ack_delay(self.config.within);
+        let ack_delay = link::ack_delay(self.config.latency_target);
         let first_pauses = watched.div_duration_f64(ack_delay * 3) as u32 + 1;
         let first = (self.max_backoff() / 3 + ack_delay) * 3;
         first * (1 << first_pauses.ilog2().min(MAX_WATCH_DOUBLINGS))
@@ -216,7 +217,7 @@ impl Plan {
     /// delayed messages can arrive later still.
     fn sync_time_without_hub(&self) -> Duration {
         let round_trips = self.max_backoff() / 3 * (2 * 6 + 8);
-        let batches = link::ack_delay(self.config.within) + self.config.within * 4;
+        let batches = link::ack_delay(self.config.latency_target) + self.config.latency_target * 4;
         round_trips + batches + self.max_backoff() + MAX_DELAY * 2 + self.backlog_time()
     }
 

@@ -95,7 +95,7 @@ fn assert_short(bytes: usize) {
 fn assert_no_bad_input(cluster: &mut Network) {
     for node in &mut cluster.nodes {
         while let Some(event) = node.poll_event() {
-            let is_bad = matches!(event, Event::Refused(..) | Event::Torn(..));
+            let is_bad = matches!(event, Event::Rejected { .. } | Event::TornWrite { .. });
             assert!(!is_bad, "expected no rejected or torn input, got {event:?}");
         }
     }

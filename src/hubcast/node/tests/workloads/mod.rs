@@ -6,7 +6,7 @@ mod documented_limits;
 mod ids;
 mod limits;
 mod log;
-mod refused_requests;
+mod rejected_requests;
 mod transactions;
 
 use super::network::{Network, config, ms};

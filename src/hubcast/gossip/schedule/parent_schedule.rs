@@ -33,7 +33,7 @@ impl ParentSchedule {
     /// an announcement, items are sent immediately from now on.
     ///
     /// `trip` is the round trip to the parent. Until it is measured, announcements are ignored.
-    pub fn handle_departure(
+    pub fn handle_parent_flush(
         &mut self,
         now: Instant,
         announcement: Option<Announcement>,
@@ -43,7 +43,7 @@ impl ParentSchedule {
 
         if let Some(batch) = self.batch {
             // The new times may bring the pending flush forward.
-            let flush_at = self.next_departure(now, now - batch.oldest);
+            let flush_at = self.next_flush(now, now - batch.oldest);
             self.add_item(flush_at, batch.oldest);
         }
     }
@@ -59,12 +59,12 @@ impl ParentSchedule {
     }
 
     /// When the batch is due; `None` if it is empty.
-    pub fn departs_at(&self) -> Option<Instant> {
+    pub fn flushes_at(&self) -> Option<Instant> {
         self.batch.map(|batch| batch.flush_at)
     }
 
     /// Flushes the batch if it is due, and returns whether it was.
-    pub fn depart(&mut self, now: Instant) -> bool {
+    pub fn flush(&mut self, now: Instant) -> bool {
         match self.batch {
             Some(batch) if batch.flush_at <= now => {
                 self.oldest_sent = batch.oldest;
@@ -82,7 +82,7 @@ impl ParentSchedule {
 
     /// When to flush an item that arrives at `now` and has already `waited`: in time for the
     /// parent's next flush, but within one period.
-    pub fn next_departure(&mut self, now: Instant, waited: Duration) -> Instant {
+    pub fn next_flush(&mut self, now: Instant, waited: Duration) -> Instant {
         let Some(slots) = &mut self.slots else {
             return now;
         };
@@ -139,44 +139,50 @@ mod tests {
         let mut trip = RoundTrip::default();
         trip.sample(ms(200), false);
         let mut schedule = ParentSchedule::default();
-        let announcement = Announcement::from_millis((next, 300));
-        schedule.handle_departure(at(1000), Some(announcement), &trip);
+        let announcement = Announcement {
+            next: ms(next),
+            period: ms(300),
+        };
+        schedule.handle_parent_flush(at(1000), Some(announcement), &trip);
         schedule
     }
 
     #[test]
     fn items_are_flushed_one_round_trip_before_the_announced_time() {
         let mut schedule = announced(294);
-        assert_eq!(schedule.next_departure(at(1001), ms(0)), at(1094));
-        assert_eq!(schedule.next_departure(at(1095), ms(0)), at(1394));
+        assert_eq!(schedule.next_flush(at(1001), ms(0)), at(1094));
+        assert_eq!(schedule.next_flush(at(1095), ms(0)), at(1394));
     }
 
     #[test]
     fn item_waits_at_most_one_period() {
         let mut schedule = announced(294);
-        assert_eq!(schedule.next_departure(at(1095), ms(200)), at(1195));
+        assert_eq!(schedule.next_flush(at(1095), ms(200)), at(1195));
     }
 
     #[test]
     fn slot_that_is_too_close_is_skipped() {
         let mut schedule = announced(190);
-        assert_eq!(schedule.next_departure(at(1001), ms(0)), at(1290));
+        assert_eq!(schedule.next_flush(at(1001), ms(0)), at(1290));
     }
 
     #[test]
     fn items_are_sent_immediately_without_an_announcement() {
         let mut schedule = ParentSchedule::default();
-        assert_eq!(schedule.next_departure(at(7), ms(0)), at(7));
+        assert_eq!(schedule.next_flush(at(7), ms(0)), at(7));
         let mut schedule = announced(294);
-        schedule.handle_departure(at(1010), None, &RoundTrip::default());
-        assert_eq!(schedule.next_departure(at(1011), ms(0)), at(1011));
+        schedule.handle_parent_flush(at(1010), None, &RoundTrip::default());
+        assert_eq!(schedule.next_flush(at(1011), ms(0)), at(1011));
     }
 
     #[test]
     fn items_are_sent_immediately_on_an_unmeasured_link() {
         let mut schedule = ParentSchedule::default();
-        let announcement = Announcement::from_millis((294, 300));
-        schedule.handle_departure(at(1000), Some(announcement), &RoundTrip::default());
-        assert_eq!(schedule.next_departure(at(1001), ms(0)), at(1001));
+        let announcement = Announcement {
+            next: ms(294),
+            period: ms(300),
+        };
+        schedule.handle_parent_flush(at(1000), Some(announcement), &RoundTrip::default());
+        assert_eq!(schedule.next_flush(at(1001), ms(0)), at(1001));
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::link::NextFlush;
 use crate::time::Instant;
 
 /// Flush times, one period apart.
@@ -32,16 +33,19 @@ pub(crate) struct Announcement {
 }
 
 impl Announcement {
-    /// Converts from a segment's `next` and `every` fields, in milliseconds.
-    pub fn from_millis((next, every): (u64, u64)) -> Announcement {
+    /// Converts from a segment's field, in milliseconds.
+    pub fn from_millis(flush: NextFlush) -> Announcement {
         Announcement {
-            next: Duration::from_millis(next),
-            period: Duration::from_millis(every),
+            next: Duration::from_millis(flush.due_in_ms),
+            period: Duration::from_millis(flush.period_ms),
         }
     }
 
-    /// Converts to a segment's `next` and `every` fields, in whole milliseconds.
-    pub fn as_millis(self) -> (u64, u64) {
-        (self.next.as_millis() as u64, self.period.as_millis() as u64)
+    /// Converts to a segment's field, in whole milliseconds.
+    pub fn as_millis(self) -> NextFlush {
+        NextFlush {
+            due_in_ms: self.next.as_millis() as u64,
+            period_ms: self.period.as_millis() as u64,
+        }
     }
 }

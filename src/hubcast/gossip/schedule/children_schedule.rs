@@ -73,13 +73,13 @@ impl ChildrenSchedule {
     /// Creates the schedule for a node with this many `descendants`. That includes its `children`;
     /// the rest are below other hubs.
     pub fn new(
-        within: Duration,
+        target: Duration,
         mode: BatchMode,
         descendants: usize,
         children: usize,
     ) -> ChildrenSchedule {
         ChildrenSchedule {
-            target: within,
+            target,
             round_trips: if descendants > children { 2 } else { 1 },
             descendants: u32::try_from(descendants).unwrap_or(u32::MAX),
             mode,
@@ -95,8 +95,8 @@ impl ChildrenSchedule {
         }
     }
 
-    /// The [latency target](crate::gossip::timetable).
-    pub fn within(&self) -> Duration {
+    /// The [latency target](crate::gossip::schedule).
+    pub fn target(&self) -> Duration {
         self.target
     }
 
@@ -104,7 +104,7 @@ impl ChildrenSchedule {
     ///
     /// It is due at the next slot if the oldest item can wait that long, or else one period after
     /// that item was created.
-    pub fn departs_at(&self) -> Option<Instant> {
+    pub fn flushes_at(&self) -> Option<Instant> {
         if self.is_batched_by_parent {
             // A time in the past means "at once".
             return Some(Instant::ZERO);
@@ -211,7 +211,7 @@ impl ChildrenSchedule {
 
     /// Flushes the batch at `now`, and plans the next period from the latest `network`
     /// measurements.
-    pub fn depart(&mut self, now: Instant, network: Option<Network>) {
+    pub fn flush(&mut self, now: Instant, network: Option<Network>) {
         self.oldest_sent = self.oldest.take().unwrap_or(now);
         self.is_batched_by_parent = false;
         self.network = network;
@@ -257,26 +257,32 @@ impl ChildrenSchedule {
     }
 
     /// Whether the network is fast enough for the latency target.
-    pub fn is_promise_kept(&self) -> bool {
+    pub fn is_target_feasible(&self) -> bool {
         self.network
             .is_none_or(|network| self.target >= (network.longest() + MARGIN) * self.round_trips)
     }
 
     /// Returns an event when the network becomes too slow for the latency target, and when it
     /// recovers.
-    pub fn poll_promise_event(&mut self) -> Option<Event> {
-        let is_missed = !self.is_promise_kept();
+    pub fn poll_target_event(&mut self) -> Option<Event> {
+        let is_missed = !self.is_target_feasible();
         if is_missed == self.is_target_missed {
             return None;
         }
         self.is_target_missed = is_missed;
 
-        let within = self.target.as_millis() as u64;
-        let network = self.longest_round_trip().as_millis() as u64;
+        let target_ms = self.target.as_millis() as u64;
+        let round_trip_ms = self.longest_round_trip().as_millis() as u64;
         Some(if is_missed {
-            Event::PromiseBroken(within, network)
+            Event::TargetMissed {
+                target_ms,
+                round_trip_ms,
+            }
         } else {
-            Event::PromiseKept(within, network)
+            Event::TargetMet {
+                target_ms,
+                round_trip_ms,
+            }
         })
     }
 
@@ -415,7 +421,7 @@ mod tests {
     /// A root with 24 children and a 600 ms latency target.
     fn schedule(descendants: usize, network: &RoundTrip) -> ChildrenSchedule {
         let mut schedule = ChildrenSchedule::new(ms(600), BatchMode::Cheaper, descendants, 24);
-        schedule.depart(at(0), Network::of([network].into_iter()));
+        schedule.flush(at(0), Network::of([network].into_iter()));
         schedule
     }
 
@@ -423,8 +429,8 @@ mod tests {
     /// milliseconds.
     fn flush(schedule: &mut ChildrenSchedule, now: u64, items: usize) -> u64 {
         (0..items).for_each(|_| schedule.add_item(at(now), ms(0), ms(0)));
-        let due = schedule.departs_at().unwrap();
-        schedule.depart(due, schedule.network);
+        let due = schedule.flushes_at().unwrap();
+        schedule.flush(due, schedule.network);
         due.as_micros() / 1000
     }
 
@@ -432,7 +438,7 @@ mod tests {
     fn flush_time_with(schedule: &ChildrenSchedule, now: u64, waited: u64) -> u64 {
         let mut schedule = schedule.clone();
         schedule.add_item(at(now), ms(waited), ms(0));
-        schedule.departs_at().unwrap().as_micros() / 1000
+        schedule.flushes_at().unwrap().as_micros() / 1000
     }
 
     fn next_slot(schedule: &ChildrenSchedule) -> u64 {
@@ -469,7 +475,7 @@ mod tests {
         let (even, odd) = (trips(&[200; 5]), trips(&[200, 230, 170, 240, 160]));
         let period = |links: Vec<&RoundTrip>| {
             let mut schedule = schedule(24, &even);
-            schedule.depart(at(0), Network::of(links.into_iter()));
+            schedule.flush(at(0), Network::of(links.into_iter()));
             schedule.lazy_period()
         };
         let among_many = period([&odd].into_iter().chain([&even; 23]).collect());
@@ -486,12 +492,12 @@ mod tests {
 
     #[test]
     fn first_sample_reschedules_a_pending_batch() {
-        for (within, before, trip, after) in [(600, 107, 200, 401), (6000, 1007, 2000, 4001)] {
-            let mut schedule = ChildrenSchedule::new(ms(within), BatchMode::Cheaper, 24, 24);
+        for (target, before, trip, after) in [(600, 107, 200, 401), (6000, 1007, 2000, 4001)] {
+            let mut schedule = ChildrenSchedule::new(ms(target), BatchMode::Cheaper, 24, 24);
             schedule.add_item(at(7), ms(0), ms(0));
-            assert_eq!(schedule.departs_at(), Some(at(before)));
+            assert_eq!(schedule.flushes_at(), Some(at(before)));
             schedule.init_network(|| Network::of([&trips(&[trip])].into_iter()));
-            assert_eq!(schedule.departs_at(), Some(at(after)));
+            assert_eq!(schedule.flushes_at(), Some(at(after)));
         }
     }
 
@@ -516,7 +522,7 @@ mod tests {
             );
         }
         let mut at_once = ChildrenSchedule::new(ms(0), BatchMode::Cheaper, 24, 24);
-        at_once.depart(at(0), Network::of([&trips(&[200])].into_iter()));
+        at_once.flush(at(0), Network::of([&trips(&[200])].into_iter()));
         assert_eq!(at_once.lazy_period(), ms(0));
     }
 
@@ -536,7 +542,7 @@ mod tests {
         let (near, far) = (trips(&[590; 8]), trips(&[1200; 8]));
         let mut schedule = schedule(24, &far);
         schedule.handle_sample(ms(590));
-        schedule.depart(at(0), Network::of([&far, &near].into_iter()));
+        schedule.flush(at(0), Network::of([&far, &near].into_iter()));
         assert_eq!(schedule.lazy_period(), ms(400));
     }
 
@@ -552,14 +558,14 @@ mod tests {
     fn one_far_child_does_not_end_batching() {
         let (near, far) = (trips(&[200]), trips(&[600]));
         let mut schedule = schedule(24, &near);
-        schedule.depart(at(0), Network::of([&far].into_iter().chain([&near; 24])));
+        schedule.flush(at(0), Network::of([&far].into_iter().chain([&near; 24])));
         assert_eq!(schedule.lazy_period(), ms(192));
     }
 
     #[test]
     fn an_extra_flush_drops_slots_that_the_network_is_too_slow_for() {
         let (mut schedule, now, _) = with_slots();
-        schedule.depart(at(now + 1), Network::of([&trips(&[700])].into_iter()));
+        schedule.flush(at(now + 1), Network::of([&trips(&[700])].into_iter()));
         assert_eq!(schedule.announcement(at(now + 1)), None);
     }
 
@@ -634,7 +640,7 @@ mod tests {
         assert_eq!(flush(&mut schedule, now, 200), slot);
         let next = next_slot(&schedule);
         schedule.add_item(at(slot + 3), ms(385), ms(0));
-        schedule.depart(at(slot + 10), schedule.network);
+        schedule.flush(at(slot + 10), schedule.network);
         let announcement = schedule.announcement(at(slot + 10)).unwrap();
         let to_next = announcement.next + schedule.slot_margin();
         assert_eq!(slot + 10 + to_next.as_millis() as u64, next);
@@ -648,7 +654,7 @@ mod tests {
                 let mut schedule = schedule(24, &network);
                 let trip = schedule.longest_round_trip() + ms(delay);
                 schedule.add_item(at(1000), ms(0), trip);
-                schedule.departs_at().unwrap()
+                schedule.flushes_at().unwrap()
             };
             assert_eq!(flush_at(0) - flush_at(40), ms(sooner));
         }
