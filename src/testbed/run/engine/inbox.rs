@@ -6,17 +6,10 @@
 //! flight, and returns its values. So no read sees a value's last hop, and stable latencies are up
 //! to one network latency shorter than if each message were delayed independently.
 
-use std::time::Duration;
-
-use super::Engine;
-use super::events::{Origin, Packet, Queued};
+use super::events::Packet;
 use crate::nodes::queue::Queue;
-use crate::recording::event::RunEvent;
-use crate::support::failure::Failure;
+use crate::world::network::Network;
 use hubcast::time::Instant;
-
-/// A request that waits for less than this counts as delivered at once.
-const MIN_RECORDED_WAIT: Duration = Duration::from_millis(1);
 
 #[derive(Clone, Debug)]
 pub enum Arrival {
@@ -40,55 +33,40 @@ pub struct Inbox {
     busy_until: Instant,
 }
 
-impl Engine<'_> {
-    pub(super) fn put_in_inbox(
-        &mut self,
-        now: Instant,
-        server: usize,
-        due: Instant,
-        arrival: Arrival,
-    ) -> Result<(), Failure> {
-        let inbox = &mut self.transport.inboxes[server];
-        inbox.waiting.schedule(due, arrival);
-        self.take_next(now, server)
+impl Inbox {
+    pub fn put(&mut self, due: Instant, arrival: Arrival) {
+        self.waiting.schedule(due, arrival);
     }
 
-    /// Takes the next message if the inbox's thread is idle.
-    fn take_next(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
-        while self.transport.inboxes[server].next.is_none()
-            && let Some((due, mut arrival)) = self.transport.inboxes[server].waiting.pop()
-        {
+    /// Takes the next message if the thread is idle, and returns when that is due. Packets whose
+    /// link is cut go to `drop` instead.
+    pub fn take_next(
+        &mut self,
+        network: &Network,
+        mut drop: impl FnMut(Packet),
+    ) -> Option<Instant> {
+        while self.next.is_none() {
+            let (due, mut arrival) = self.waiting.pop()?;
             if let Arrival::Packet(packet) = &arrival
-                && self.transport.network.is_cut(packet.src, packet.dest)
+                && network.is_cut(packet.src, packet.dest)
             {
-                self.drop_packet(now, packet.clone())?;
+                drop(packet.clone());
                 continue;
             }
 
             // Waiting behind another message is part of the network's delay, not of ours.
-            let inbox = &mut self.transport.inboxes[server];
-            inbox.busy_until = inbox.busy_until.max(due);
+            self.busy_until = self.busy_until.max(due);
             if let Arrival::Packet(packet) = &mut arrival {
-                packet.trip.wire += inbox.busy_until - due;
+                packet.trip.wire += self.busy_until - due;
             }
-            inbox.next = Some(arrival);
-            self.queue.schedule(due.max(now), Queued::WakeInbox(server));
+            self.next = Some(arrival);
+            return Some(due);
         }
-        Ok(())
+        None
     }
 
-    /// Wakes the inbox's thread, which delivers its message.
-    pub(super) fn wake_inbox(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
-        match self.transport.inboxes[server].next.take() {
-            Some(Arrival::Request { id, sent, line }) => {
-                if now - sent >= MIN_RECORDED_WAIT {
-                    self.recording.record(now, RunEvent::Dequeue { id })?;
-                }
-                self.deliver_line(now, server, Origin::Client, line)?;
-            }
-            Some(Arrival::Packet(packet)) => self.handle_arrival(now, packet)?,
-            None => {}
-        }
-        self.take_next(now, server)
+    /// Wakes the thread, and returns the message that it delivers.
+    pub fn wake(&mut self) -> Option<Arrival> {
+        self.next.take()
     }
 }

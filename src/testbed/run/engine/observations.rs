@@ -1,36 +1,35 @@
 //! Sends the reads of the [observer](crate::run::observer) after a fault, and handles the replies.
 
-use std::collections::BTreeMap;
-
-use super::Engine;
-use super::events::{Origin, Queued};
-use super::requests::write_fields;
-use crate::nodes::cluster;
+use super::clients::Clients;
+use super::encoding::write_fields;
+use super::events::Queued;
+use super::schedule::Schedule;
 use crate::run::observer::Observer;
-use crate::run::result::{Fault, Recovery};
-use crate::support::failure::Failure;
-use crate::workloads::entry;
+use crate::run::options::Options;
+use crate::run::result::{Counts, Fault, Recovery};
+use crate::workloads::{Load, entry};
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
-/// What the observer is measuring. Faults are identified by their index in the run's list of
-/// faults.
-#[derive(Debug, Default)]
+/// What the observer is measuring. A fault is identified by its index in the run's list of faults.
+#[derive(Debug)]
 pub struct Observations {
-    pub observer: Observer,
-    /// The send time of each node's outstanding poll.
-    pub open_polls: BTreeMap<usize, Instant>,
-    /// Whether a story's values are recorded only when the story itself reads them.
-    pub is_unpolled: bool,
+    observer: Observer,
     /// The fault that the nodes are recovering from, if any.
     recovering: Option<usize>,
+    /// Only hubcast's nodes are observed, and not in a story.
+    is_enabled: bool,
+    /// Whether the nodes hold a set, whose recovery the recording shows until one is killed.
+    is_set: bool,
 }
 
 impl Observations {
-    pub fn new(nodes: usize) -> Observations {
+    pub fn new(options: &Options, is_story: bool) -> Observations {
         Observations {
-            observer: Observer::new(nodes),
-            ..Observations::default()
+            observer: Observer::new(options.nodes.count),
+            recovering: None,
+            is_enabled: options.nodes.bin.is_none() && !is_story,
+            is_set: entry(options.workload).is_set,
         }
     }
 
@@ -41,87 +40,92 @@ impl Observations {
         }
         self.observer.stop();
     }
-}
 
-impl Engine<'_> {
-    /// Starts to time the recovery from a fault that ends `now`, if the nodes are hubcast's and the
-    /// recording will not show it.
-    pub(super) fn begin_observing(&mut self, now: Instant, fault: usize) {
-        let is_recorded = entry(self.options.workload).is_set && !self.counts.has_kill_by(now);
-        if is_recorded || self.options.nodes.bin.is_some() || self.is_story() {
-            return;
-        }
-        let Some(checker) = self.load.recovery() else {
-            return;
-        };
-        if !self.faults.nemesis.is_idle() {
-            self.counts.faults[fault].recovery = Recovery::Interrupted;
-            return;
-        }
-
-        self.counts.faults[fault].recovery = Recovery::NotSeen;
-        self.observations.observer.begin(checker.require_accepted());
-        self.observations.recovering = Some(fault);
-        self.queue.schedule(now, Queued::ObserveRecovery { fault });
+    /// Sends no more reads, and ignores the replies to earlier ones.
+    pub fn stop(&mut self) {
+        self.observer.stop();
     }
 
-    /// Reads from the nodes that still lack required values after this fault.
-    pub(super) fn observe_recovery(&mut self, now: Instant, fault: usize) -> Result<(), Failure> {
+    /// Starts to time the recovery from a fault that ends `now`, unless the recording will show it.
+    /// `is_calm` is whether all other faults have ended.
+    pub fn begin(
+        &mut self,
+        now: Instant,
+        fault: usize,
+        is_calm: bool,
+        load: &mut dyn Load,
+        counts: &mut Counts,
+        schedule: &mut Schedule,
+    ) {
+        let is_recorded = self.is_set && !counts.has_kill_by(now);
+        if is_recorded || !self.is_enabled {
+            return;
+        }
+        let Some(checker) = load.recovery() else {
+            return;
+        };
+        if !is_calm {
+            counts.faults[fault].recovery = Recovery::Interrupted;
+            return;
+        }
+
+        counts.faults[fault].recovery = Recovery::NotSeen;
+        self.observer.begin(checker.require_accepted());
+        self.recovering = Some(fault);
+        schedule.add(now, Queued::ObserveRecovery { fault });
+    }
+
+    /// Returns a read for each node that still lacks required values after this fault, and
+    /// schedules the next round.
+    pub fn take_reads(
+        &mut self,
+        now: Instant,
+        fault: usize,
+        load: &mut dyn Load,
+        clients: &mut Clients,
+        schedule: &mut Schedule,
+    ) -> Vec<(usize, Vec<u8>)> {
         // A later fault schedules its own events.
-        if self.observations.recovering != Some(fault) || !self.observations.observer.is_active() {
-            return Ok(());
+        if self.recovering != Some(fault) || !self.observer.is_active() {
+            return Vec::new();
         }
-        let Some((kind, fields)) = self.load.recovery().map(|load| load.request()) else {
-            return Ok(());
+        let Some((kind, fields)) = load.recovery().map(|load| load.request()) else {
+            return Vec::new();
         };
 
-        let next_id = |node| self.clients.next_observer_id(node);
-        for (node, msg_id) in self.observations.observer.next_reads(next_id) {
-            let line = self.observer_line(node, kind.name(), msg_id, |body| {
-                write_fields(&fields, body)
-            });
-            self.log_send(now, &line);
-            self.deliver_line(now, node, Origin::Client, line)?;
-        }
+        let next = self.observer.next_time(now);
+        schedule.add(next, Queued::ObserveRecovery { fault });
 
-        let next = self.observations.observer.next_time(now);
-        self.queue.schedule(next, Queued::ObserveRecovery { fault });
-        Ok(())
-    }
-
-    pub(super) fn observer_line(
-        &self,
-        node: usize,
-        kind: &'static str,
-        msg_id: i64,
-        fields: impl FnOnce(&mut Object<'_>),
-    ) -> Vec<u8> {
-        let observer = self.clients.observer_of(node).to_string();
-        cluster::line(&observer, &self.node_ids[node], |body| {
-            cluster::write_request(body, kind, msg_id, fields);
-        })
+        let next_id = |node| clients.next_observer_id(node);
+        let reads = self.observer.next_reads(next_id);
+        let write = |body: &mut Object<'_>| write_fields(&fields, body);
+        let encode = |(node, id)| (node, clients.observer_line(node, kind.name(), id, write));
+        reads.into_iter().map(encode).collect()
     }
 
     /// Adds a node's reply to an observer's read to the measurement in progress, if there is one.
     /// An error reply counts as a read that returned no values.
-    pub(super) fn handle_observation(
+    pub fn handle_reply(
         &mut self,
         now: Instant,
         node: usize,
         in_reply_to: i64,
         body: &Json<'_>,
+        load: &mut dyn Load,
+        counts: &mut Counts,
     ) {
-        let observer = &mut self.observations.observer;
-        let Some(fault_index) = self.observations.recovering else {
+        let Some(fault_index) = self.recovering else {
             return;
         };
-        let checker = self.load.recovery();
+        let checker = load.recovery();
         let has_all_values = checker.and_then(|checker| checker.has_required(body));
-        let have_all_recovered = observer.handle_reply(node, in_reply_to, has_all_values);
 
-        if have_all_recovered {
-            self.observations.recovering = None;
-            let fault = &mut self.counts.faults[fault_index];
+        if self
+            .observer
+            .handle_reply(node, in_reply_to, has_all_values)
+        {
+            self.recovering = None;
+            let fault = &mut counts.faults[fault_index];
             fault.recovery = Recovery::Took(now - fault.end.unwrap_or(now));
         }
     }

@@ -8,10 +8,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::addresses::{Purpose, RequestId};
-use super::clients::{FirstRequests, Request};
-use super::{Engine, Phase};
-use crate::support::failure::{Failure, FailureKind};
+use super::addresses::{Addresses, Purpose, RequestId};
+use super::clients::Request;
+use super::nodes::Nodes;
+use crate::nodes::Host;
+use crate::run::options::Options;
+use crate::support::failure::Failure;
+use crate::workloads::Operation;
 use hubcast::json::Json;
 
 /// How long to wait for the replies.
@@ -33,85 +36,75 @@ enum Probed {
     Broke,
 }
 
-impl Engine<'_> {
-    /// Probes a node that ended the run by ignoring `topology`, and adds the finding to `failure`.
-    pub(super) fn explain_ignored_topology(
-        &mut self,
-        mut failure: Failure,
-    ) -> Result<Failure, Failure> {
-        let is_ignored = self.phase == Phase::Topology && failure.kind == FailureKind::NoReply;
-        let Some(node) = failure.node.filter(|_| is_ignored) else {
-            return Ok(failure);
-        };
+/// A node to probe, and the means to send it a request that is not recorded.
+pub struct Probe<'a> {
+    pub node: usize,
+    pub options: &'a Options,
+    pub host: &'a mut dyn Host,
+    pub nodes: &'a mut Nodes,
+    pub addresses: &'a mut Addresses,
+}
 
-        match self.probe_msg_id(node, &Request::Topology)? {
-            Probed::Nothing => {}
-            Probed::NeedsNewId(why) => failure.text += &format!(": {why}"),
-            Probed::Broke => failure.text += ", and failed after the testbed sent it again",
-        }
-        Ok(failure)
+impl Probe<'_> {
+    /// Probes a node that ended the run by ignoring `topology`. Returns what to add to the failure.
+    pub fn explain_ignored_topology(self) -> Result<String, Failure> {
+        Ok(match self.run(&Request::Topology)? {
+            Probed::Nothing => String::new(),
+            Probed::NeedsNewId(why) => format!(": {why}"),
+            Probed::Broke => ", and failed after the testbed sent it again".into(),
+        })
     }
 
-    /// Probes a node that never replied to a client's first operation, and notes the finding.
-    pub(super) fn explain_ignored_operations(&mut self) -> Result<(), Failure> {
-        let FirstRequests { answered, ignored } = std::mem::take(&mut self.clients.first_requests);
-        let suspect = ignored
-            .into_iter()
-            .find(|(node, _)| !answered.contains(node));
-        let Some((node, operation)) = suspect else {
-            return Ok(());
-        };
-
-        let kind = operation.kind;
-        if let Probed::NeedsNewId(text) = self.probe_msg_id(node, &Request::Operation(operation))? {
-            self.counts.of(kind).unmatched = Some(text.clone());
-            self.counts.problems.add_unusable_reply(text);
-        }
-        Ok(())
+    /// Probes a node that never replied to a client's first operation. Returns the finding, if any.
+    pub fn explain_ignored(self, operation: &Operation) -> Result<Option<String>, Failure> {
+        Ok(match self.run(&Request::Operation(operation.clone()))? {
+            Probed::NeedsNewId(why) => Some(why),
+            Probed::Nothing | Probed::Broke => None,
+        })
     }
 
     /// Sends `request` again. Fails only if the testbed does, as on a signal.
-    fn probe_msg_id(&mut self, node: usize, request: &Request) -> Result<Probed, Failure> {
-        let is_heard = self.faults.is_up(node) && !self.outputs.ignored.contains_key(&node);
-        if self.options.nodes.bin.is_none() || !is_heard {
+    fn run(mut self, request: &Request) -> Result<Probed, Failure> {
+        let slot = &self.nodes[self.node];
+        if self.options.nodes.bin.is_none() || !slot.is_up() || slot.output.is_ignored() {
             return Ok(Probed::Nothing);
         }
 
-        let had_exception = self.has_exception(node);
-        Ok(match self.replies_only_to_new_id(node, request) {
+        let had_exception = self.has_exception();
+        Ok(match self.replies_only_to_new_id(request) {
             Err(failure) if failure.node.is_none() => return Err(failure),
-            Err(failure) if failure.node == Some(node) => Probed::Broke,
-            Ok(false) if !had_exception && self.has_exception(node) => Probed::Broke,
+            Err(failure) if failure.node == Some(self.node) => Probed::Broke,
+            Ok(false) if !had_exception && self.has_exception() => Probed::Broke,
             Err(_) | Ok(false) => Probed::Nothing,
             Ok(true) => Probed::NeedsNewId(format!(
                 "{} ignores {} with a msg_id that it has seen before, but replies if the msg_id \
                  is new; {DUPLICATES_HINT}",
-                self.node_ids[node],
+                self.nodes[self.node].name,
                 request.kind()
             )),
         })
     }
 
-    fn has_exception(&self, node: usize) -> bool {
+    fn has_exception(&self) -> bool {
         let diagnoses = self.host.diagnoses();
         diagnoses
-            .get(node)
+            .get(self.node)
             .is_some_and(|it| it.exception().is_some())
     }
 
     /// Sends `request` with `msg_id` 1 and with an unused one, each from an address of its own.
     /// Returns whether the node replies to the unused one alone.
-    fn replies_only_to_new_id(&mut self, node: usize, request: &Request) -> Result<bool, Failure> {
-        let seen = self.clients.addresses.first_request(Purpose::Probe);
+    fn replies_only_to_new_id(&mut self, request: &Request) -> Result<bool, Failure> {
+        let seen = self.addresses.first_request(Purpose::Probe);
         let new = RequestId {
-            address: self.clients.addresses.open(Purpose::Probe),
+            address: self.addresses.open(Purpose::Probe),
             msg_id: UNUSED_MSG_ID,
         };
 
         // With one on each side, the order of the requests cannot be what makes the difference.
         for id in [seen, new, seen] {
-            let line = self.encode_request(id, node, request);
-            self.host.send(node, &self.transport.number_line(&line))?;
+            let line = request.encode(id, self.node, self.options);
+            self.host.send(self.node, &self.nodes.number_line(&line))?;
         }
 
         let deadline = self.host.now() + TIMEOUT;
@@ -120,7 +113,7 @@ impl Engine<'_> {
             if let Some((_, line)) = self.host.wait(deadline)? {
                 let message = Json::parse(&line).unwrap_or(Json::Null);
                 let dest = message.get("dest").and_then(Json::as_str);
-                answered.extend(dest.and_then(|dest| self.clients.addresses.find(dest)));
+                answered.extend(dest.and_then(|dest| self.addresses.find(dest)));
             }
         }
         Ok(answered.contains(&new.address) && !answered.contains(&seen.address))

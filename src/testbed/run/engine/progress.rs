@@ -1,8 +1,14 @@
 //! The progress line of a run.
 
-use super::{Engine, PROGRESS_INTERVAL, Phase};
+use std::time::Duration;
+
+use super::schedule::Schedule;
+use super::{PROGRESS_INTERVAL, Phase};
+use crate::nodes::Host;
+use crate::run::result::Counts;
 use crate::support::terminal;
 use crate::support::words::plural;
+use hubcast::time::Instant;
 
 /// Whether a run draws a progress line on stderr.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,17 +30,26 @@ impl ProgressLine {
 /// Whether and when the progress line is drawn.
 #[derive(Debug)]
 pub struct Progress {
-    pub is_shown: bool,
+    is_shown: bool,
+    nodes: usize,
+    /// The time from the start of the load to the final requests.
+    planned: Duration,
     /// When it was last drawn, in real time, because a virtual clock may stand still for minutes.
     last_drawn: Option<std::time::Instant>,
 }
 
 impl Progress {
-    pub fn new(line: ProgressLine) -> Progress {
+    pub fn new(line: ProgressLine, nodes: usize, planned: Duration) -> Progress {
         Progress {
             is_shown: line == ProgressLine::Shown,
+            nodes,
+            planned,
             last_drawn: None,
         }
+    }
+
+    pub fn is_shown(&self) -> bool {
+        self.is_shown
     }
 
     /// Whether it is time to redraw the line.
@@ -48,40 +63,36 @@ impl Progress {
             terminal::clear_progress();
         }
     }
-}
 
-impl Engine<'_> {
     /// Redraws the progress line, if that is due.
-    pub(super) fn draw_progress(&mut self) {
-        if !self.progress.is_due() {
+    pub fn draw(&mut self, host: &dyn Host, schedule: &Schedule, counts: &Counts) {
+        if !self.is_due() {
             return;
         }
-        self.progress.last_drawn = Some(std::time::Instant::now());
+        self.last_drawn = Some(std::time::Instant::now());
 
-        match self.phase {
+        let label = match schedule.phase {
             Phase::Init | Phase::Topology => {
-                let nodes = plural(self.node_ids.len(), "node");
-                terminal::draw_progress("starting", 0.0, &nodes);
+                return terminal::draw_progress("starting", 0.0, &plural(self.nodes, "node"));
             }
-            Phase::Load => self.draw_load_progress("running"),
-            Phase::Quiet => self.draw_load_progress("settling"),
-            _ => self.draw_load_progress("checking"),
-        }
+            Phase::Load => "running",
+            Phase::Quiet => "settling",
+            _ => "checking",
+        };
+        self.draw_load(label, host.now(), schedule, counts);
     }
 
     /// Draws the line once the load has begun. It ends with the figures so far and the active
     /// faults: `12/30 s  1200 ops  3.50 msgs/op  partition`.
-    fn draw_load_progress(&self, label: &str) {
-        let after_load = self.time_beyond_last_write() + self.quiet_time();
-        let planned = self.options.load.time_limit + after_load;
-        let total = planned.max(self.extended_until).as_secs_f64();
-        let elapsed = self.load_time(self.host.now()).as_secs_f64().min(total);
-        let ops = self.counts.ops;
-        let messages_per_op = self.counts.server.total as f64 / ops.max(1) as f64;
+    fn draw_load(&self, label: &str, now: Instant, schedule: &Schedule, counts: &Counts) {
+        let total = self.planned.max(schedule.extended_until()).as_secs_f64();
+        let elapsed = schedule.load_time(now).as_secs_f64().min(total);
+        let ops = counts.ops;
+        let messages_per_op = counts.server.total as f64 / ops.max(1) as f64;
 
         let mut details =
             format!("{elapsed:.0}/{total:.0} s  {ops} ops  {messages_per_op:.2} msgs/op");
-        for fault in &self.counts.faults {
+        for fault in &counts.faults {
             if fault.end.is_none() {
                 details += &format!("  {}", fault.fault_type.name());
             }

@@ -1,12 +1,16 @@
-//! Performs the steps of a [story](crate::story).
+//! Performs the steps of a [story](crate::story): those of its script, and those that the user
+//! [enters](super::interactive_steps).
 
 use std::time::Duration;
 
-use super::Engine;
 use super::clients::Request;
+use super::interactive_steps::{InteractiveStep, StepReport};
+use super::{Engine, Mode, Phase};
+use crate::recording::event::RunEvent;
 use crate::story::Action;
-use crate::support::failure::Failure;
+use crate::support::failure::{Failure, FailureKind};
 use crate::world::nemesis::{FaultStart, FaultType, Kind, Victims};
+use crate::world::network::DropReason;
 use hubcast::time::Instant;
 
 impl Engine<'_> {
@@ -22,7 +26,7 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         // `effects` tracks the steps that should meet messages, to warn of any that meets none. It
         // also picks the message for a step like `lose n0 n1`.
-        let nodes = self.node_ids.len();
+        let nodes = self.options.nodes.count;
         self.transport.effects.add(at, &action, nodes);
 
         match action {
@@ -33,7 +37,7 @@ impl Engine<'_> {
             | Action::Commit(node, _)
             | Action::Committed(node)
             | Action::Txn(node, _) => {
-                let client = self.find_free_client(node).map_err(Failure::new)?;
+                let client = self.clients.find_free_client(node).map_err(Failure::new)?;
                 self.send_step(client, &action)
             }
 
@@ -56,17 +60,9 @@ impl Engine<'_> {
         }
     }
 
-    /// Returns a free client for this node, or explains why there is none.
-    pub(super) fn find_free_client(&self, node: usize) -> Result<usize, String> {
-        self.clients.free_client_of(node).ok_or_else(|| {
-            let count = self.clients.len() / self.node_ids.len();
-            format!("cannot send the request: all {count} clients are waiting for n{node} to reply")
-        })
-    }
-
     /// Sends a step's request from this client.
     pub(super) fn send_step(&mut self, client: usize, action: &Action) -> Result<(), Failure> {
-        match action.operation(self.options.workload, &mut *self.load, client) {
+        match action.operation(self.options.workload, &mut *self.operations.load, client) {
             Some(operation) => self.send_request(client, Request::Operation(operation)),
             None => Ok(()),
         }
@@ -76,7 +72,7 @@ impl Engine<'_> {
     /// one and starts another with the updated set of cut links.
     fn change_cuts(&mut self, now: Instant, kind: Kind, action: &Action) -> Result<(), Failure> {
         let mut cut = self.transport.partition().iter().copied().collect();
-        action.change_cuts(self.node_ids.len(), &mut cut);
+        action.change_cuts(self.options.nodes.count, &mut cut);
         if !self.transport.partition().is_empty() {
             self.end_fault(now, FaultType::Partition)?;
         }
@@ -85,5 +81,102 @@ impl Engine<'_> {
         }
         let directions = cut.into_iter().collect();
         self.begin_fault(now, FaultStart::Partition(kind, directions))
+    }
+
+    /// Executes the steps that the user has entered, once the nodes are ready, and replies to each.
+    pub(super) fn run_interactive_steps(&mut self) -> Result<(), Failure> {
+        let Mode::Interactive(steps) = self.mode else {
+            return Ok(());
+        };
+        // The playground's server follows the run by reading its recording.
+        self.recording.flush()?;
+        if self.schedule.phase != Phase::Load {
+            return Ok(());
+        }
+
+        while let Ok((step, reply)) = steps.try_recv() {
+            let now = self.now();
+            if self.schedule.waits_for_input() && !matches!(step, InteractiveStep::Interrupt) {
+                // The story's clock starts with this first step.
+                self.schedule.end_wait_for_input(now);
+                self.recording.record_begin(now)?;
+            }
+            let report = self.run_interactive_step(now, step)?;
+
+            // The server reads the recording as soon as it has the reply.
+            self.recording.flush()?;
+            let _ = reply.send(report);
+        }
+        Ok(())
+    }
+
+    /// Executes one step, and returns what to tell the user: the story time at which the step ran,
+    /// or a [`StepReport::Err`] that says why it had no effect. The run goes on in both cases.
+    ///
+    /// A [`Failure`] ends the run, which is also how the step `End` takes effect.
+    fn run_interactive_step(
+        &mut self,
+        now: Instant,
+        step: InteractiveStep,
+    ) -> Result<StepReport, Failure> {
+        // A story's times are whole milliseconds.
+        let begin = self.schedule.load_start() + self.options.load.warm_up;
+        let story_time = Duration::from_millis((now - begin).as_micros().div_ceil(1000) as u64);
+        match step {
+            InteractiveStep::Interrupt if self.schedule.waits_for_input() => {
+                return Ok(Ok(Duration::ZERO));
+            }
+            InteractiveStep::Interrupt if now < begin => {
+                return Ok(StepReport::Err("the nodes were still warming up".into()));
+            }
+            InteractiveStep::Interrupt => self.schedule.cancel_steps_after(begin + story_time),
+            InteractiveStep::Step(action) => {
+                // A request to a node needs a free client. Without one, `perform` would end the
+                // run, so check first and let the user try again.
+                if let Some(node) = action.target_node()
+                    && let Err(reason) = self.clients.find_free_client(node)
+                {
+                    return Ok(StepReport::Err(reason));
+                }
+                self.perform(now, story_time, action)?;
+            }
+            InteractiveStep::Lose(id) => {
+                let was_in_flight = self.drop_in_flight(now, id)?;
+                if !was_in_flight {
+                    return Ok(StepReport::Err("the message has already arrived".into()));
+                }
+            }
+            InteractiveStep::Read => self.read_from_nodes()?,
+            InteractiveStep::End => {
+                let failure = Failure::new("the session ended");
+                return Err(failure.with_kind(FailureKind::SessionEnded));
+            }
+        }
+        Ok(StepReport::Ok(story_time))
+    }
+
+    /// Reads from every running node. Each node's last client is reserved for this, so that the
+    /// playground does not show these reads as the user's.
+    pub(super) fn read_from_nodes(&mut self) -> Result<(), Failure> {
+        let nodes = self.options.nodes.count;
+        for node in 0..nodes {
+            if !self.nodes[node].is_down() {
+                let client = self.clients.len() - nodes + node;
+                self.send_step(client, &Action::Read(node))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Drops a message. Returns whether it was still in flight.
+    fn drop_in_flight(&mut self, now: Instant, id: u64) -> Result<bool, Failure> {
+        let Some(packet) = self.schedule.take_packet(id) else {
+            return Ok(false);
+        };
+        self.transport.release(&packet);
+        let (why, is_copy) = (DropReason::Loss, packet.trip.timing.is_copy());
+        self.recording
+            .record(now, RunEvent::Drop { id, why, is_copy })?;
+        Ok(true)
     }
 }

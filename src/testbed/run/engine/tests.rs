@@ -5,9 +5,10 @@ use super::*;
 use crate::commands::stories::story_options;
 use crate::nodes::program::Program;
 use crate::nodes::sans_io::{Node, SansIoHost};
+use crate::run::options::Job;
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
-use crate::workloads::Rule;
+use crate::workloads::{Rule, Verdict};
 use hubcast::json::Json;
 use hubcast::message::{self, Message};
 

@@ -1,14 +1,17 @@
 //! Client state: who is waiting for a reply, and who starts the next operation.
 
+mod matching;
+
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
 use super::addresses::{Address, Addresses, Purpose, RequestId};
+use super::encoding::{encode, write_fields, write_topology};
+use crate::nodes::cluster;
 use crate::run::options::{Job, Options};
 use crate::support::rng::Rng;
-use crate::workloads::{Load, Mark, Operation, Repetition};
-use hubcast::json::Json;
+use crate::workloads::{Kind, Load, LocalEnd, Operation, Repetition};
+use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
 #[derive(Clone, Debug)]
@@ -50,44 +53,57 @@ impl Request {
             Request::Init | Request::Topology | Request::Stats => None,
         }
     }
+
+    /// The line that takes this request to `node`.
+    pub fn encode(&self, id: RequestId, node: usize, options: &Options) -> Vec<u8> {
+        encode(id, &options.node_id(node), self.kind(), |body| match self {
+            Request::Init => cluster::write_names(body, node, &options.node_ids()),
+            Request::Topology => write_topology(options, body),
+            Request::Operation(operation) | Request::Extra(operation) => {
+                write_fields(&operation.fields, body);
+            }
+            Request::FollowUp { follow_up, .. } => write_fields(&follow_up.fields, body),
+            Request::Stats => {}
+        })
+    }
 }
 
 /// A client. It sends one request at a time, always to the same node.
 #[derive(Debug)]
-pub struct Client {
+struct Client {
     /// Where its operations currently come from.
-    pub address: Address,
+    address: Address,
     /// How many final requests the client has sent.
-    pub final_requests: usize,
+    final_requests: usize,
     /// The last reply that did not match the pending request, with the reason.
-    pub unmatched: Option<String>,
+    unmatched: Option<String>,
     /// Its last request, if it has been replaced since and has not begun another operation.
-    pub last_before_closing: Option<RequestId>,
+    last_before_closing: Option<RequestId>,
     /// Whether it has a [held](Clients::hold) request.
     is_held: bool,
 }
 
 /// A request that has neither completed nor timed out.
 #[derive(Debug)]
-pub struct Pending {
-    pub id: RequestId,
-    pub request: Request,
+struct Pending {
+    id: RequestId,
+    request: Request,
 }
 
 /// How the nodes have treated operations with `msg_id` 1.
 #[derive(Debug, Default)]
-pub struct FirstRequests {
+struct FirstRequests {
     /// The nodes that have replied to one.
-    pub answered: BTreeSet<usize>,
+    answered: BTreeSet<usize>,
     /// For each node, one that got no reply of any kind.
-    pub ignored: BTreeMap<usize, Operation>,
+    ignored: BTreeMap<usize, Operation>,
 }
 
 /// A request that has timed out, or whose reply left its outcome unknown.
 #[derive(Clone, Copy, Debug)]
-pub struct Abandoned {
-    pub sent: Instant,
-    pub doubt: Doubt,
+struct Abandoned {
+    sent: Instant,
+    doubt: Doubt,
 }
 
 /// Why a request's outcome is unknown.
@@ -103,11 +119,11 @@ pub enum Doubt {
 pub struct Clients {
     all: Vec<Client>,
     pub addresses: Addresses,
-    pub abandoned: BTreeMap<RequestId, Abandoned>,
+    abandoned: BTreeMap<RequestId, Abandoned>,
     /// The last request from each address that Maelstrom would have closed by now.
     closed: BTreeSet<RequestId>,
-    pub first_requests: FirstRequests,
-    nodes: usize,
+    first_requests: FirstRequests,
+    node_ids: Vec<String>,
     /// How many clients run operations (`--concurrency`).
     workers: usize,
     /// Each client's request, until it completes or is abandoned.
@@ -118,15 +134,11 @@ pub struct Clients {
     paused: BTreeSet<usize>,
     /// Whose turn it is to start an operation. The nemesis comes after the last worker.
     turn: usize,
-    /// The number of operation starts and ends so far.
-    marks: u64,
-    pub rng: Rng,
+    rng: Rng,
     /// When the next client crashes; `None` if the load has no crashes.
-    pub next_crash: Option<Instant>,
-    /// When the final requests begin.
-    pub final_start: Instant,
+    next_crash: Option<Instant>,
     /// Whether an operation is due and waiting for a free client.
-    pub is_operation_due: bool,
+    is_operation_due: bool,
 }
 
 impl Clients {
@@ -159,16 +171,14 @@ impl Clients {
             abandoned: BTreeMap::new(),
             closed: BTreeSet::new(),
             first_requests: FirstRequests::default(),
-            nodes: options.nodes.count,
+            node_ids: options.node_ids(),
             workers: options.clients(),
             pending: BTreeMap::new(),
             held: Vec::new(),
             paused: BTreeSet::new(),
             turn: 0,
-            marks: 0,
             rng: Rng::new(options.seed, "clients"),
             next_crash: None,
-            final_start: Instant::ZERO,
             is_operation_due: false,
         }
     }
@@ -179,11 +189,11 @@ impl Clients {
     }
 
     pub fn node_of(&self, client: usize) -> usize {
-        client % self.nodes
+        client % self.node_ids.len()
     }
 
     /// The address from which the observer reads this node.
-    pub fn observer_of(&self, node: usize) -> Address {
+    fn observer_of(&self, node: usize) -> Address {
         Address(self.len() + node)
     }
 
@@ -192,14 +202,47 @@ impl Clients {
         self.addresses.next_request(self.observer_of(node)).msg_id
     }
 
-    /// Gives a client a new address, so that its node takes it for a new client.
-    pub fn readdress(&mut self, client: usize) {
-        self[client].address = self.addresses.open(Purpose::Operations { client });
+    /// Writes a request from the observer to this node.
+    pub fn observer_line(
+        &self,
+        node: usize,
+        kind: &'static str,
+        msg_id: i64,
+        fields: impl FnOnce(&mut Object<'_>),
+    ) -> Vec<u8> {
+        let address = self.observer_of(node);
+        encode(
+            RequestId { address, msg_id },
+            &self.node_ids[node],
+            kind,
+            fields,
+        )
     }
 
     /// The last request from the client's current address.
-    pub fn last_request_of(&self, client: usize) -> RequestId {
-        self.addresses.last_request(self[client].address)
+    fn last_request_of(&self, client: usize) -> RequestId {
+        self.addresses.last_request(self.all[client].address)
+    }
+
+    /// Remembers the operation's last request, to describe a reply that may yet come.
+    pub fn note_abandoned(&mut self, operation: &Operation, doubt: Doubt) {
+        let id = self.last_request_of(operation.client);
+        let sent = operation.begun.time;
+        self.abandoned.insert(id, Abandoned { sent, doubt });
+    }
+
+    /// Starts a client afresh after an unknown outcome or a crash.
+    pub fn replace(&mut self, client: usize, load: &mut dyn Load, is_story: bool) {
+        load.handle_replacement(client);
+        if load.profile().has_reusable_clients {
+            return;
+        }
+
+        self.all[client].last_before_closing = Some(self.last_request_of(client));
+        // A story's clients keep their names, so that a reader can follow them.
+        if !is_story {
+            self.all[client].address = self.addresses.open(Purpose::Operations { client });
+        }
     }
 
     /// Closes the client's previous address, if it has just been replaced.
@@ -207,31 +250,8 @@ impl Clients {
     /// Jepsen does this only as the next operation begins (`ClientWorker.invoke!`). Until then, a
     /// reply to that address is harmless.
     pub fn close_previous_address(&mut self, client: usize) {
-        let last_request = self[client].last_before_closing.take();
+        let last_request = self.all[client].last_before_closing.take();
         self.closed.extend(last_request);
-    }
-
-    /// Whether a message to `address`, with this `in_reply_to`, goes to a closed client.
-    pub fn is_closed(&self, address: Address, in_reply_to: Option<i64>) -> bool {
-        let Purpose::Operations { client } = self.addresses.purpose(address) else {
-            return false;
-        };
-
-        // A story's client goes on under its old name, so only the request tells the two apart.
-        if self[client].address == address {
-            return in_reply_to
-                .is_some_and(|msg_id| self.closed.contains(&RequestId { address, msg_id }));
-        }
-        self.closed.contains(&self.addresses.last_request(address))
-    }
-
-    /// Allocates the next position in the history.
-    pub fn create_mark(&mut self, time: Instant) -> Mark {
-        self.marks += 1;
-        Mark {
-            index: self.marks,
-            time,
-        }
     }
 
     /// Picks the address and `msg_id` for a client's next request.
@@ -244,22 +264,22 @@ impl Clients {
     }
 
     pub fn begin_request(&mut self, client: usize, id: RequestId, request: Request) {
-        self[client].unmatched = None;
+        self.all[client].unmatched = None;
         self.pending.insert(client, Pending { id, request });
     }
 
     /// Keeps a request that the client cannot send yet. The client is busy meanwhile.
     pub fn hold(&mut self, client: usize, request: Request) {
-        self[client].is_held = true;
+        self.all[client].is_held = true;
         self.held.push((client, request));
     }
 
     /// Takes the requests that are [held](Self::hold) for this node, each with its client.
     pub fn take_held(&mut self, node: usize) -> Vec<(usize, Request)> {
-        let is_own = |(client, _): &mut (usize, Request)| *client % self.nodes == node;
+        let is_own = |(client, _): &mut (usize, Request)| *client % self.node_ids.len() == node;
         let taken: Vec<_> = self.held.extract_if(.., is_own).collect();
         for &(client, _) in &taken {
-            self[client].is_held = false;
+            self.all[client].is_held = false;
         }
         taken
     }
@@ -272,8 +292,40 @@ impl Clients {
         self.pending.remove(&client).map(|pending| pending.request)
     }
 
-    pub fn pending_of(&self, client: usize) -> Option<&Pending> {
+    /// Takes the client's pending request as it times out, if it has this `id`. The node may have
+    /// sent a reply that did not match, such as one with the wrong `in_reply_to`. If so, this also
+    /// returns a sentence that describes the mistake.
+    pub fn time_out(&mut self, client: usize, id: RequestId) -> Option<(Request, Option<String>)> {
+        let request = self.end_request(client, id)?;
+        let unmatched = self.all[client].unmatched.take();
+
+        // `init` had `msg_id` 1 too, so the node may have taken this request for a duplicate.
+        if let Request::Operation(operation) = &request
+            && id.msg_id == 1
+            && unmatched.is_none()
+        {
+            let node = self.node_of(client);
+            self.first_requests.ignored.insert(node, operation.clone());
+        }
+        Some((request, unmatched))
+    }
+
+    /// A node that never replied to a client's first operation, and one such operation.
+    pub fn find_ignored_first_operation(&self) -> Option<(usize, Operation)> {
+        let FirstRequests { answered, ignored } = &self.first_requests;
+        let (&node, operation) = ignored.iter().find(|(node, _)| !answered.contains(node))?;
+        Some((node, operation.clone()))
+    }
+
+    fn pending_of(&self, client: usize) -> Option<&Pending> {
         self.pending.get(&client)
+    }
+
+    fn pending_at(&self, node: usize) -> impl Iterator<Item = (usize, &Pending)> {
+        self.pending
+            .iter()
+            .map(|(&client, pending)| (client, pending))
+            .filter(move |&(client, _)| self.node_of(client) == node)
     }
 
     /// Cancels the `selected` clients' pending requests.
@@ -281,27 +333,45 @@ impl Clients {
         self.pending.retain(|&client, _| !selected(client));
     }
 
-    pub fn pending_at(&self, node: usize) -> impl Iterator<Item = (usize, &Pending)> {
-        self.pending
-            .iter()
-            .map(|(&client, pending)| (client, pending))
-            .filter(move |&(client, _)| self.node_of(client) == node)
+    /// Whether a client is waiting for this node's reply to `init`.
+    pub fn is_init_pending(&self, node: usize) -> bool {
+        self.pending_at(node)
+            .any(|(_, pending)| matches!(pending.request, Request::Init))
     }
 
-    /// This node's first client with no pending or held request.
-    pub fn free_client_of(&self, node: usize) -> Option<usize> {
-        (node..self.len())
-            .step_by(self.nodes)
-            .find(|&client| self.is_free(client))
+    /// Returns a free client for this node, or explains why there is none.
+    pub fn find_free_client(&self, node: usize) -> Result<usize, String> {
+        let mut own = (node..self.len()).step_by(self.node_ids.len());
+        own.find(|&client| self.is_free(client)).ok_or_else(|| {
+            let count = self.len() / self.node_ids.len();
+            format!("cannot send the request: all {count} clients are waiting for n{node} to reply")
+        })
     }
 
     fn is_free(&self, client: usize) -> bool {
-        !self.pending.contains_key(&client) && !self[client].is_held
+        !self.pending.contains_key(&client) && !self.all[client].is_held
     }
 
-    /// Whether all clients are idle: none awaits a reply, a restart or a retry of its final request.
+    /// Whether all clients are idle: none awaits a reply, a restart or a retry of its final
+    /// request.
     pub fn is_idle(&self) -> bool {
         self.pending.is_empty() && self.held.is_empty() && self.paused.is_empty()
+    }
+
+    /// Returns the client's next final operation, if it has one.
+    pub fn take_final_operation(
+        &mut self,
+        client: usize,
+        load: &mut dyn Load,
+    ) -> Option<Operation> {
+        let count = &mut self.all[client].final_requests;
+        let operation = load.final_operation(client, *count)?;
+        *count += 1;
+        Some(operation)
+    }
+
+    pub fn has_begun_final_requests(&self, client: usize) -> bool {
+        self.all[client].final_requests > 0
     }
 
     /// Pauses a client after a final request and returns when it may retry, or `None` if that would
@@ -310,11 +380,12 @@ impl Clients {
         &mut self,
         request: &Operation,
         repetition: &Repetition,
+        final_start: Instant,
         now: Instant,
     ) -> Option<Instant> {
         let pause = self.draw_around(repetition.pause);
         let next = now.max(request.begun.time + pause);
-        if next >= self.final_start + repetition.limit {
+        if next >= final_start + repetition.limit {
             return None;
         }
         self.paused.insert(request.client);
@@ -324,6 +395,15 @@ impl Clients {
     /// Ends a client's [pause](Self::pause).
     pub fn resume(&mut self, client: usize) {
         self.paused.remove(&client);
+    }
+
+    /// Some workloads crash their clients on purpose. The first crash is due at once.
+    pub fn begin_load(&mut self, now: Instant, load: &dyn Load) {
+        self.next_crash = load.profile().crash_interval.map(|_| now);
+    }
+
+    pub fn set_operation_due(&mut self, is_due: bool) {
+        self.is_operation_due = is_due;
     }
 
     /// Claims the due operation, if there is one and a worker is free. Returns whether it did.
@@ -336,8 +416,24 @@ impl Clients {
         can_start
     }
 
+    /// Returns the client's next operation. A crash that is due takes the place of a random one.
+    pub fn draw_operation(
+        &mut self,
+        now: Instant,
+        client: usize,
+        load: &mut dyn Load,
+    ) -> Operation {
+        if self.take_due_crash(load, now) {
+            return Operation {
+                local_end: Some(LocalEnd::Crash),
+                ..Operation::new(Kind::Crash)
+            };
+        }
+        load.next_operation(client, &mut self.rng)
+    }
+
     /// Returns whether a client crash is due, and if so, schedules the next one.
-    pub fn take_due_crash(&mut self, load: &dyn Load, now: Instant) -> bool {
+    fn take_due_crash(&mut self, load: &dyn Load, now: Instant) -> bool {
         let Some(interval) = load.profile().crash_interval else {
             return false;
         };
@@ -410,19 +506,5 @@ impl Clients {
     /// Passes the turn to the next worker, or to the nemesis after the last one.
     pub fn end_turn(&mut self) {
         self.turn = (self.turn + 1) % (self.workers + 1);
-    }
-}
-
-impl Index<usize> for Clients {
-    type Output = Client;
-
-    fn index(&self, client: usize) -> &Client {
-        &self.all[client]
-    }
-}
-
-impl IndexMut<usize> for Clients {
-    fn index_mut(&mut self, client: usize) -> &mut Client {
-        &mut self.all[client]
     }
 }
