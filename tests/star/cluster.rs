@@ -1,20 +1,21 @@
-//! Real stars on a faulty network in memory. Whatever it does to their messages, they promise that:
+//! Real stars on a faulty network in memory. Whatever it does to their messages, and whenever they
+//! restart, they promise that:
 //!
 //! - each request gets one reply, in the same turn;
-//! - a read has every value that the node has accepted or shown before, once, and invents none;
-//! - every value is at every node within 10 s of the last fault;
+//! - a read has every value that the node has accepted or shown since it started, once, and
+//!   invents none;
+//! - every value that a running node holds is at every node within 10 s of the last fault;
 //! - soon after that, every node sleeps.
 //!
 //! These tests know nothing of the star's fields, timers or deltas, so a correct variation passes.
 //! Only one of them checks the last promise, which a star with heartbeats does not make.
 //!
 //! Each run is a *story*: a list of writes and faults. One that fails is shrunk to a few events, and
-//! saved for `trace` and `play`.
-//!
-//! `RESTARTS=1` adds runs in which nodes restart. A value may then die with its only holder, but any
-//! other must still reach every node. The unedited star fails these; the lesson has an exercise.
+//! saved for `trace` and `play`. Its seed repeats it: incarnations are random, but the star only asks
+//! whether two are equal.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use crate::shrink::{Promise, check};
 use crate::simulator::{Seen, Simulator};
@@ -30,16 +31,15 @@ const SLEEP_WITHIN: Ms = 30_000;
 #[test]
 fn every_fate_of_the_first_four_messages_is_survived() {
     for story in [three_writes(), crossing_writes(0), crossing_writes(1)] {
-        check_fates("fates", &story, 0, expect_spread);
+        check_fates("fates", &story, 0..4, expect_spread);
     }
+    check_idle_restarts("fates", expect_spread);
 }
 
 #[test]
 fn random_faults_are_survived() {
     let mut stories = Vec::from_iter(seeds(600).map(two_nodes).chain(seeds(100).map(any_nodes)));
-    if std::env::var("RESTARTS").is_ok_and(|it| !["", "0"].contains(&&*it)) {
-        stories.extend(seeds(1500).map(restarts));
-    }
+    stories.extend(seeds(1500).map(restarts));
 
     // The shorter the first story that fails, the less is left of it after shrinking.
     stories.sort_by_key(|story| story.events.len());
@@ -55,8 +55,11 @@ fn a_burst_through_a_leaf_survives_drops() {
 
 #[test]
 fn every_node_falls_asleep_in_the_end() {
-    check_fates("sleep", &three_writes(), 0, expect_sleep);
-    for story in seeds(50).map(two_nodes).chain(seeds(100).map(any_nodes)) {
+    check_fates("sleep", &three_writes(), 0..4, expect_sleep);
+    check_idle_restarts("sleep", expect_sleep);
+
+    let stories = seeds(50).map(two_nodes).chain(seeds(100).map(any_nodes));
+    for story in stories.chain(seeds(300).map(restarts)) {
         check("sleep", &story, expect_sleep);
     }
 }
@@ -65,7 +68,7 @@ fn every_node_falls_asleep_in_the_end() {
 
 type Values = BTreeSet<String>;
 
-/// Any value that a node has must get everywhere in time.
+/// Any value that a running node has must get everywhere in time.
 fn expect_spread(simulator: &mut Simulator) {
     let known = expect_true_reads(simulator, SPREAD_WITHIN);
 
@@ -140,17 +143,35 @@ fn crossing_writes(first: usize) -> Story {
     story
 }
 
-/// Each of a story's first four messages is on time, dropped, late or duplicated, which makes 256
-/// runs. The first `decided` messages keep the fates that they have.
-fn check_fates(name: &str, story: &Story, decided: usize, promise: Promise) {
+/// The hub or a leaf restarts in a cluster that has fallen asleep, and no client writes again. The
+/// first four messages after that meet every fate.
+fn check_idle_restarts(name: &str, promise: Promise) {
+    for node in [0, 1] {
+        let mut story = Story::new("Shrunk from a restart in an idle cluster.".into(), 2);
+        story.write(0, node);
+        let before = check(name, &story, promise).len();
+
+        story.add(10_020, Event::Restart(node));
+        check_fates(name, &story, before..before + 4, promise);
+    }
+}
+
+/// Each of these `messages`, counted from the story's first, is on time, dropped, late or
+/// duplicated. Four of them make 256 runs.
+fn check_fates(name: &str, story: &Story, messages: Range<usize>, promise: Promise) {
     let sent = check(name, story, promise);
 
-    for (index, &route) in sent.iter().enumerate().take(4).skip(decided) {
+    for (index, &route) in sent
+        .iter()
+        .enumerate()
+        .take(messages.end)
+        .skip(messages.start)
+    {
         let skip = sent[..index].iter().filter(|it| **it == route).count();
         for fault in [Fault::Lose, Fault::Delay(2400), Fault::Duplicate(2400)] {
             let mut story = story.clone();
             story.add(0, Event::Hit { route, skip, fault });
-            check_fates(name, &story, index + 1, promise);
+            check_fates(name, &story, index + 1..messages.end, promise);
         }
     }
 }
@@ -227,8 +248,7 @@ fn any_nodes(seed: u64) -> Story {
 fn restarts(seed: u64) -> Story {
     let mut random = Random(seed);
     let nodes = random.pick(&[2, 2, 2, 2, 3, 3, 4]);
-    let title = format!("To repeat this failure, set RESTARTS=1 SEED={seed}");
-    let mut story = Story::new(title, nodes);
+    let mut story = Story::new(format!("To repeat this failure, set SEED={seed}"), nodes);
     let span = random.pick(&[1500, 4000, 9000]);
 
     for _ in 0..=random.below(5) {

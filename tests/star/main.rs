@@ -3,6 +3,7 @@
 //! | file | what it tests |
 //! |---|---|
 //! | `protocol.rs` | `star.rs` and `star/link.rs`: one node, in timelines of messages. Start here. |
+//! | `restart.rs` | `star/restart.rs`: more timelines, for hellos and starting over |
 //! | `cluster.rs` | the star's promises, with several nodes on a faulty network |
 //! | `message.rs` | `star/message.rs`: requests, replies, errors and values |
 //! | `json.rs` | `star/json.rs`: the parser and the writer |
@@ -44,5 +45,6 @@ mod tests {
     mod json;
     mod message;
     mod protocol;
+    mod restart;
     mod stdio;
 }

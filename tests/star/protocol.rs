@@ -1,5 +1,6 @@
 //! The protocol, as one node sees it. Each test is a timeline in milliseconds, and shows every
-//! message to and from the node. n0 is the hub, and n1 and n2 are leaves.
+//! message to and from the node. n0 is the hub, and n1 and n2 are leaves. They have already
+//! greeted each other, as `restart.rs` shows.
 //!
 //! These tests know the star's timers, so they need an update when you change its design.
 
@@ -8,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use crate::Star;
 use crate::timeline::Node;
-use crate::wire::{self, Body, READ, broadcast, delta, init, only_ack};
+use crate::wire::{self, Body, READ, broadcast, delta, hello, init, only_ack};
 
 // Spreading values
 
@@ -205,24 +206,14 @@ fn an_overtaken_delta_takes_nothing_back() {
     leaf.sleeps();
 }
 
-// Restarts
-
 #[test]
-fn an_ack_from_before_a_restart_removes_no_unsent_value() {
+fn an_ack_of_more_than_was_sent_removes_no_value() {
     let mut hub = Node::hub();
     hub.at(0).accepts(7);
     hub.at(10).receives("n1", only_ack(1));
     hub.at(10).receives("n2", only_ack(50));
     hub.at(190).sends("n1", delta([7]));
     hub.at(190).sends("n2", delta([7]));
-}
-
-#[test]
-fn a_restarted_node_joins_its_neighbours_stream_in_the_middle() {
-    let mut leaf = Node::leaf();
-    leaf.at(0).receives("n0", delta([7]).offset(50));
-    leaf.at(0).has([7]);
-    leaf.at(1000).sends("n0", only_ack(51));
 }
 
 // Heavy load
@@ -330,8 +321,7 @@ fn a_duplicate_gets_no_reply_at_once_on_an_idle_link() {
 
 #[test]
 fn a_duplicate_does_not_flush_a_pending_batch() {
-    let mut hub = Node::before_init("n0");
-    hub.replies(&init("n0", 2), Body::InitOk);
+    let mut hub = Node::linked("n0", 2, &["n1"]);
     let full = delta([long(MIB)]);
     hub.at(0).receives("n1", full.clone());
     hub.at(0).sends("n1", only_ack(1));
@@ -426,7 +416,7 @@ fn requests_before_init_are_rejected_and_have_no_effect() {
 
     leaf.replies(&init("n1", 3), Body::InitOk);
     leaf.has([0; 0]);
-    leaf.sleeps();
+    leaf.at(1400).sends("n0", hello());
 }
 
 #[test]
@@ -446,7 +436,7 @@ fn the_hub_is_the_first_in_the_list_whatever_its_name() {
     let init = r#""type":"init","node_id":"n0","node_ids":["z","n0","a"]"#;
     leaf.at(0).replies(init, Body::InitOk);
     leaf.at(0).accepts(7);
-    leaf.at(0).sends("z", delta([7]));
+    leaf.at(0).sends("z", delta([7]).yours(0));
 }
 
 #[test]

@@ -63,7 +63,8 @@ pub struct Simulator {
     pub sent: Vec<Route>,
     /// How many turns there have been in each second. Each arrival counts as one.
     turns: BTreeMap<Ms, usize>,
-    /// All the turns so far, and one more for every 100 bytes of a line.
+    /// All the turns so far, and one more for every 25 commas in a line. Its bytes would not do,
+    /// because a random incarnation has no fixed length.
     pub cost: usize,
     /// The lines that the nodes have ignored, for each reason.
     pub ignored: BTreeMap<String, Vec<(Ms, String)>>,
@@ -178,8 +179,6 @@ impl Simulator {
         self.stars[node] = Star::default();
         self.seen.push_back((node, Seen::Restart));
 
-        // `init` may read the wall clock, which must have moved on.
-        std::thread::sleep(Duration::from_millis(1));
         let init = wire::init(&format!("n{node}"), self.stars.len());
         self.set_up(node, &init, "init_ok");
     }
@@ -234,7 +233,7 @@ impl Simulator {
 
         for line in str::from_utf8(&out).unwrap().lines() {
             assert!(line.len() < MAX_LINE, "n{node} sends {} bytes", line.len());
-            self.cost += line.len() / 100;
+            self.cost += line.matches(',').count() / 25;
 
             let json = json::parse(line).expect(line);
             let message = Message::read(&json).expect(line);

@@ -13,8 +13,7 @@ const FIRST_VALUE: usize = 500;
 
 const RESTART_NOTE: &str = "\
 # There is no `expect all`, because a value may die with its only holder.
-# In the tests, unlike after `start`, a restarted node gets no `topology`,
-# and may find the wall clock only 1 ms further on.";
+# In the tests, unlike after `start`, a restarted node gets no `topology`.";
 
 #[derive(Clone, Copy)]
 pub enum Fault {

@@ -6,7 +6,7 @@ use std::fmt::Display;
 use std::time::{Duration, Instant};
 
 use crate::Star;
-use crate::wire::{self, Body, Delta, Sent};
+use crate::wire::{self, Body, Delta, Sent, hello, only_ack};
 
 /// A node in the cluster of n0, n1 and n2.
 pub struct Node {
@@ -15,6 +15,8 @@ pub struct Node {
     start: Instant,
     now: Instant,
     msg_id: usize,
+    /// The random number that timelines call incarnation 1. The star's first delta reveals it.
+    pub incarnation: Option<usize>,
     /// What it has sent in this turn, and the test has not mentioned yet.
     sent: VecDeque<Sent>,
 }
@@ -22,17 +24,30 @@ pub struct Node {
 impl Node {
     /// The hub, n0.
     pub fn hub() -> Node {
-        Node::start("n0")
+        Node::linked("n0", 3, &["n1", "n2"])
     }
 
     /// The leaf n1.
     pub fn leaf() -> Node {
-        Node::start("n1")
+        Node::linked("n1", 3, &["n0"])
     }
 
-    fn start(id: &'static str) -> Node {
+    /// One of `count` nodes, whose hellos have had their replies before time 0.
+    pub fn linked(id: &'static str, count: usize, neighbours: &[&str]) -> Node {
+        let mut node = Node::started(id, count);
+        for neighbour in neighbours {
+            node.at(1400).sends(neighbour, hello());
+            node.at(1400).receives(neighbour, only_ack(0));
+        }
+
+        node.start = node.now;
+        node
+    }
+
+    /// One of `count` nodes, which has just had its `init`.
+    pub fn started(id: &'static str, count: usize) -> Node {
         let mut node = Node::before_init(id);
-        node.replies(&wire::init(id, 3), Body::InitOk);
+        node.replies(&wire::init(id, count), Body::InitOk);
         node
     }
 
@@ -44,6 +59,7 @@ impl Node {
             start,
             now: start,
             msg_id: 0,
+            incarnation: None,
             sent: VecDeque::new(),
         }
     }
@@ -87,7 +103,11 @@ impl Node {
 
     /// A delta arrives, and gets no reply.
     #[track_caller]
-    pub fn receives(&mut self, src: &str, delta: Delta) {
+    pub fn receives(&mut self, src: &str, mut delta: Delta) {
+        if delta.yours == 1 {
+            delta.yours = self.incarnation.expect("the star has sent no delta yet");
+        }
+
         let output = self.handle(wire::line(src, self.id, &delta.fields()));
         assert_eq!(output, Ok(String::new()));
     }
@@ -147,7 +167,13 @@ impl Node {
     fn end_turn(&mut self) {
         let mut out = Vec::new();
         self.star.end_turn(self.now, &mut out);
-        self.sent.extend(decode(str::from_utf8(&out).unwrap()));
+        let output = str::from_utf8(&out).unwrap();
+        self.sent.extend(decode(output));
+
+        for incarnation in output.lines().map(wire::read_incarnation) {
+            self.incarnation = self.incarnation.or(incarnation);
+            assert_eq!(incarnation, self.incarnation, "the incarnation has changed");
+        }
     }
 }
 

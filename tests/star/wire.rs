@@ -28,32 +28,43 @@ impl Body {
             "error" if has_text => Body::Error(body.count("code")?),
             "delta" => {
                 let (offset, ack) = (body.count("offset")?, body.count("ack")?);
-                Body::Delta(delta(body.items("values")?).offset(offset).ack(ack))
+                let delta = delta(body.items("values")?).offset(offset).ack(ack);
+                Body::Delta(delta.yours(body.count("yours")?))
             }
             other => return Err(format!("an unexpected message of type {other}")),
         })
     }
 }
 
+/// The star's own incarnation is random, so here it is always called 1.
 #[derive(Clone, PartialEq)]
 pub struct Delta {
     offset: usize,
     values: Vec<String>,
     ack: usize,
+    incarnation: usize,
+    pub yours: usize,
 }
 
-/// A delta with these values, at offset 0 and with ack 0.
+/// A delta with these values, at offset 0 and with ack 0. Both ends are in incarnation 1.
 pub fn delta(values: impl IntoIterator<Item = impl Display>) -> Delta {
     Delta {
         offset: 0,
         values: to_strings(values),
         ack: 0,
+        incarnation: 1,
+        yours: 1,
     }
 }
 
 /// A delta without values, at offset 0.
 pub fn only_ack(ack: usize) -> Delta {
     delta([0; 0]).ack(ack)
+}
+
+/// A delta without values that asks for a reply, at offset 0.
+pub fn hello() -> Delta {
+    only_ack(0).yours(0)
 }
 
 pub fn read_ok(values: impl IntoIterator<Item = impl Display>) -> Body {
@@ -73,9 +84,24 @@ impl Delta {
         Delta { ack, ..self }
     }
 
+    pub fn incarnation(self, incarnation: usize) -> Delta {
+        Delta {
+            incarnation,
+            ..self
+        }
+    }
+
+    pub fn yours(self, yours: usize) -> Delta {
+        Delta { yours, ..self }
+    }
+
     pub fn fields(&self) -> String {
         let (offset, values, ack) = (self.offset, self.values.join(","), self.ack);
-        format!(r#""type":"delta","offset":{offset},"values":[{values}],"ack":{ack}"#)
+        let label = format!(
+            r#""incarnation":{},"yours":{}"#,
+            self.incarnation, self.yours
+        );
+        format!(r#""type":"delta","offset":{offset},"values":[{values}],"ack":{ack},{label}"#)
     }
 }
 
@@ -84,7 +110,8 @@ impl Debug for Delta {
     fn fmt(&self, out: &mut Formatter<'_>) -> fmt::Result {
         let values = Vec::from_iter(self.values.iter().map(|value| format!("{value:.20}")));
         let (values, offset, ack) = (values.join(" "), self.offset, self.ack);
-        write!(out, "[{values}] at offset {offset}, ack {ack}")
+        write!(out, "[{values}] at offset {offset}, ack {ack}")?;
+        write!(out, " (yours {})", self.yours)
     }
 }
 
@@ -123,6 +150,12 @@ pub fn line(src: &str, dest: &str, fields: &str) -> String {
 /// A request from the client c1.
 pub fn request(dest: &str, msg_id: usize, fields: &str) -> String {
     line("c1", dest, &format!(r#""msg_id":{msg_id},{fields}"#))
+}
+
+/// The random number in a line of the star's output, if that is a delta.
+pub fn read_incarnation(line: &str) -> Option<usize> {
+    let json = crate::json::parse(line).ok()?;
+    Message::read(&json).ok()?.body.count("incarnation").ok()
 }
 
 /// A message that the star has sent.
