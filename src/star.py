@@ -5,18 +5,22 @@ The first node is the hub and the rest are leaves. A leaf forwards each new valu
 hub. The hub batches values, then sends each leaf one message.
 The values from one node to another form a numbered stream, as in TCP. Nodes send this:
 
-    {"type": "delta", "offset": 7, "values": [41, 42], "ack": 12}
+    {"type": "delta", "offset": 7, "values": [41, 42], "ack": 12, "incarnation": 5, "yours": 9}
 
 "You have my first 7 values. Here are the rest. I have your first 12."
 If a message is dropped, the next one supersedes it, so nobody needs to notice.
 A value is any JSON, and a long backlog travels 1 MiB at a time. Every delta resends all
 unacknowledged values, so under load each value travels several times.
-A restarted node comes back empty, and can lose later values too or retransmit them forever.
+
+The last two fields are for restarts, which a first reading can skip. Each life of a node is an
+incarnation, named by a random number. A delta names its sender's, and the one that its ack is for.
+Nothing is saved to disk, so a value is lost if every node that has it restarts.
 """
 import json
 import os
 import sys
 from math import inf, isfinite
+from random import randint
 from select import select
 from time import monotonic as clock
 
@@ -24,6 +28,9 @@ BATCH_TIME = 0.190        # With two 100 ms hops: 390 ms, or 580 ms if the leaf 
 ACK_DELAY = 1.0           # How long an ack waits to piggyback on outgoing values.
 RETRANSMIT_AFTER = 1.4    # No ack after ACK_DELAY and a round trip? Retransmit.
 NEVER = inf
+
+INCARNATION = randint(1, 999_999_999)
+NOBODY = 0                # A delta whose `yours` is this is a hello, and asks for a reply.
 
 FULL_DELTA = 1 << 20      # A delta takes no more values once it holds this many bytes of them.
 BUSY_LINK = 256           # While this many bytes await an ack, a leaf is busy and batches too.
@@ -41,17 +48,22 @@ class Link:
 
     Only progress makes us send at once. If a duplicate did, messages would multiply.
     """
-    def __init__(self, always_batches: bool) -> None:
+    def __init__(self, now: float, always_batches: bool) -> None:
         self.always_batches = always_batches  # whether a new value waits for others
+        self.theirs = NOBODY                  # the incarnation that sent the last delta
+        self.begin(now, offset=0)
 
-        self.acked = 0              # how many of our values it has acknowledged
+    def begin(self, now: float, offset: int) -> None:
+        """Empties both streams. The first hello waits, because a delta with values may do."""
+        self.acked = offset         # how many of our values it has acknowledged
         self.unacked = []           # the values after those, each kept until it is acknowledged
-        self.sent = 0               # how many of our values we have sent at least once
+        self.sent = offset          # how many of our values we have sent at least once
         self.received = 0           # how many values we have received from it: our ack
         self.flush_at = NEVER       # when to send the values that we have not sent yet
-        self.retransmit_at = NEVER  # when to stop waiting for an ack of the others
+        self.retransmit_at = now + RETRANSMIT_AFTER  # when to stop waiting for an ack
         self.ack_at = NEVER         # when to send our ack if it cannot piggyback
         self.has_backlog = False    # whether the last delta left values out
+        self.is_pending = True      # whether our hello still awaits a reply
 
     def queue(self, now: float, value: bytes) -> None:
         """Appends a value to our stream, and sets the batch timer. It sends nothing."""
@@ -74,11 +86,12 @@ class Link:
 
         values = self.next_values()
         delta = {"offset": self.acked, "values": join(values), "ack": self.received}
+        delta.update(self.label())
         self.sent = self.acked + len(values)
         self.has_backlog = len(values) < len(self.unacked)
 
         self.flush_at = NEVER
-        self.retransmit_at = now + RETRANSMIT_AFTER if values else NEVER
+        self.retransmit_at = now + RETRANSMIT_AFTER if values or self.is_pending else NEVER
         self.ack_at = NEVER
         return delta
 
@@ -90,13 +103,15 @@ class Link:
         """Handles a delta from the neighbour, and returns its values."""
         offset, ack = count(delta, "offset"), count(delta, "ack")
         values = [encode(value) for value in field(delta, "values", list)]
+        incarnation, yours = count(delta, "incarnation"), count(delta, "yours")
 
+        ack = self.check_label(now, incarnation, yours, ack)
         self.handle_ack(now, ack)
         self.handle_values(now, offset, values)
         return values
 
     def handle_ack(self, now: float, ack: int) -> None:
-        # An ack up to `acked` is old news. One above `sent` was meant for us before a restart.
+        # An ack can be old news, or even go backwards if its delta was delayed.
         if ack <= self.acked or ack > self.sent:
             return
 
@@ -114,11 +129,42 @@ class Link:
         if end > self.received and count_to_fill(values, FULL_DELTA):  # Its sender is waiting.
             self.ack_at = now
 
-        # `offset` is an ack we sent, so we have every value before it, unless we have restarted.
+        # `offset` is an ack we sent, so we have every value before it.
         self.received = max(self.received, end)
 
     def postpone_retransmission(self, seconds: float) -> None:
         self.retransmit_at += seconds
+
+    # Restarts. star/restart.rs explains why these rules are enough.
+
+    def label(self) -> "dict[str, int]":
+        """The two fields of our next delta that say which processes its counts belong to."""
+        # An ack that we owe comes first, or two new incarnations would only trade hellos.
+        is_hello = self.is_pending and self.ack_at == NEVER
+        return {"incarnation": INCARNATION, "yours": NOBODY if is_hello else self.theirs}
+
+    def check_label(self, now: float, incarnation: int, yours: int, ack: int) -> int:
+        """Notices a restart, a hello or its reply. Returns the ack, or 0 if it is not for us."""
+        if self.theirs not in (NOBODY, incarnation):
+            self.start_over(now)
+        self.theirs = incarnation
+
+        if yours != INCARNATION:  # It does not know us yet, or has sent a hello.
+            self.ack_at = min(self.ack_at, now + ACK_DELAY)
+            return 0
+
+        if self.is_pending and ack >= self.acked:  # A lower ack predates our hello.
+            self.is_pending = False
+            if self.acked == self.sent:
+                self.retransmit_at = NEVER
+        return ack
+
+    def start_over(self, now: float) -> None:
+        """Makes this a new link, and queues all values on it, the shortest first."""
+        # The hello takes up one offset, as TCP's SYN does, so no old ack can pass for its reply.
+        self.begin(now, offset=self.sent + 1)
+        for value in sorted(seen, key=lambda text: (len(text), text)):
+            self.queue(now, value)
 
 
 def count_to_fill(values: "list[bytes]", size: int) -> "int | None":
@@ -138,7 +184,8 @@ def init(name, nodes):
         raise ValueError("node_id and node_ids must name nodes")
 
     me, is_hub = name, name == nodes[0]
-    links = {node: Link(always_batches=is_hub) for node in (nodes[1:] if is_hub else nodes[:1])}
+    neighbours = nodes[1:] if is_hub else nodes[:1]
+    links = {node: Link(clock(), always_batches=is_hub) for node in neighbours}
 
 
 def add_value(value, sender):
