@@ -27,6 +27,7 @@ mod quoted_text;
 mod recording;
 mod reports;
 mod results_json;
+mod silence;
 mod sources;
 mod star_challenges;
 mod star_in_python;

@@ -19,6 +19,7 @@ use super::lines::{
 use super::net_log::{log_recv, log_send};
 use super::nodes::{Admission, NodeSlot};
 use super::replies::add_link_counters;
+use super::silence::Sent;
 use super::transport::Route;
 use super::{Engine, Phase};
 use crate::nodes::cluster;
@@ -372,6 +373,10 @@ impl Engine<'_> {
         let fault = self
             .transport
             .send(now, id, route, line, &mut self.counts, &mut self.schedule);
+        if !self.transport.is_service(route.src) && !self.transport.is_service(route.dest) {
+            let link = (route.src, route.dest);
+            self.schedule.handle_send(now, Sent { id, link });
+        }
 
         // Tell the host, which runs the nodes. The host of `trace` describes each message.
         self.host.handle_sending(id, route.src, line, fault);
@@ -458,6 +463,10 @@ impl Engine<'_> {
         }
 
         let Packet { id, trip, .. } = packet;
+        if !self.transport.is_service(packet.src) {
+            let link = (packet.src, packet.dest);
+            self.schedule.handle_arrival(now, Sent { id, link });
+        }
         self.deliver_line(now, packet.dest, Origin::Server { id, trip }, packet.line)
     }
 

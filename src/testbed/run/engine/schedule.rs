@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use super::events::{Packet, Queued};
+use super::silence::{Sent, Silence};
 use super::{Mode, Phase};
 use crate::nodes::Host;
 use crate::nodes::queue::Queue;
@@ -36,6 +37,8 @@ pub struct Schedule {
     has_fixed_end: bool,
     /// The [load time](Schedule::load_time) until which late messages keep a story running.
     extended_until: Duration,
+    /// Keeps a story with `expect silence` running.
+    silence: Option<Silence>,
 }
 
 impl Schedule {
@@ -84,7 +87,7 @@ impl Schedule {
     }
 
     /// Takes the next event and its time. If it would end an [extended](Self::extend_story) story,
-    /// puts it off instead.
+    /// or one that still waits for [`Silence`], puts it off instead.
     pub fn pop(&mut self, ends_with_load: bool) -> Option<(Instant, Queued)> {
         let (due, event) = self.queue.pop()?;
         let is_end = match event {
@@ -93,8 +96,12 @@ impl Schedule {
             _ => false,
         };
 
+        let time = self.load_time(due);
+        let rest = match &self.silence {
+            Some(silence) => silence.time_to_wait(time),
+            None => self.extended_until.saturating_sub(time),
+        };
         // An `Instant` counts whole microseconds, so a shorter wait would never end.
-        let rest = self.extended_until.saturating_sub(self.load_time(due));
         if is_end && rest.as_micros() > 0 {
             self.add(due + rest, event);
             return None;
@@ -130,6 +137,12 @@ impl Schedule {
         // Earlier suspensions do not count towards the load's time.
         self.postponed = Duration::ZERO;
 
+        // An interactive run lasts until its user ends it.
+        let expects_silence = options.rules.story.iter().any(|it| it.expects_silence);
+        if expects_silence && !matches!(mode, Mode::Interactive(_)) {
+            self.silence = Some(Silence::new(&options.load.steps));
+        }
+
         // A story's clock normally starts after a warm-up. But if the run is interactive and the
         // script only shows captions, the clock starts when the user enters the first step.
         let mut steps = options.load.steps.iter();
@@ -163,10 +176,44 @@ impl Schedule {
 
     /// Gives the nodes their quiet time after a late message is `due`, in a story without `end`.
     pub fn extend_story(&mut self, due: Instant) {
+        let due = self.load_time(due);
         if !self.has_fixed_end {
-            let settled = self.load_time(due) + self.quiet_time;
-            self.extended_until = self.extended_until.max(settled);
+            self.extended_until = self.extended_until.max(due + self.quiet_time);
         }
+        if let Some(silence) = &mut self.silence {
+            silence.handle_late_message(due);
+        }
+    }
+
+    /// Notes a message that a node sends. If it fails `expect silence`, the story ends at once, so
+    /// that the recording ends with the evidence.
+    pub fn handle_send(&mut self, now: Instant, message: Sent) {
+        let time = self.load_time(now);
+        let is_running = matches!(self.phase, Phase::Load | Phase::Quiet);
+        let Some(silence) = self.silence.as_mut().filter(|_| is_running) else {
+            return;
+        };
+
+        silence.handle_send(time, message);
+        let is_end = |event: &Queued| matches!(event, Queued::EndOfLoad | Queued::FinalRequests);
+        if silence.chatter().is_some()
+            && let Some(end) = self.queue.remove(is_end)
+        {
+            self.add(now, end);
+        }
+    }
+
+    /// Notes that a node's message has reached another node.
+    pub fn handle_arrival(&mut self, now: Instant, message: Sent) {
+        let time = self.load_time(now);
+        if let Some(silence) = &mut self.silence {
+            silence.handle_arrival(time, message);
+        }
+    }
+
+    /// The `id` of the message that has failed `expect silence`, if one has.
+    pub fn chatter(&self) -> Option<u64> {
+        self.silence.as_ref()?.chatter()
     }
 
     pub fn extended_until(&self) -> Duration {

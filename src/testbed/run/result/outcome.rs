@@ -1,6 +1,7 @@
 //! A run's verdict and the limit checks behind it.
 
 use super::{Limits, Ranking, RunResult, deciding};
+use crate::story::Story;
 
 /// The verdict for a run or a single metric, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -107,11 +108,7 @@ impl RunResult {
 
     /// Whether the run is a test. A story without expectations is only shown.
     pub fn has_verdict(&self) -> bool {
-        self.options
-            .rules
-            .story
-            .as_ref()
-            .is_none_or(|story| story.expects_all)
+        self.options.rules.story.as_ref().is_none_or(Story::is_test)
     }
 
     /// Whether a single run exits with 0.
