@@ -20,8 +20,8 @@ pub(super) fn has_lanes(story: &Story) -> bool {
     story.nodes <= MAX_LANES
 }
 
-/// The row that names the lanes and the nodes' roles. `remark` follows the roles.
-pub(super) fn heading(story: &Story, remark: &str) -> String {
+/// Names the roles in a cluster whose hub is the first node.
+pub(super) fn describe_roles(story: &Story) -> String {
     let roles = match story.nodes {
         _ if story.is_log() => " and the leader of term 0".into(),
         1 => " and has no leaves".into(),
@@ -29,8 +29,12 @@ pub(super) fn heading(story: &Story, remark: &str) -> String {
         3 => ", n1 and n2 are leaves".into(),
         nodes => format!(", n1 to n{} are leaves", nodes - 1),
     };
-    let latency = story.latency.as_millis();
-    let words = format!("n0 is the hub{roles}{remark}; latency {latency} ms");
+    format!("n0 is the hub{roles}")
+}
+
+/// The row that names the lanes, and says how the nodes are set up.
+pub(super) fn heading(story: &Story, setup: &str) -> String {
+    let words = format!("{setup}; latency {} ms", story.latency.as_millis());
 
     let lanes = if has_lanes(story) { story.nodes } else { 0 };
     let names: Vec<String> = (0..lanes).map(cluster::name).collect();
