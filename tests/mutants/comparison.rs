@@ -25,6 +25,10 @@ pub const DEMOS: &[(&str, &str)] = &[
         "partition --virtual --bin star",
     ),
     (
+        "star: a link never starts over",
+        "crash --virtual --bin star",
+    ),
+    (
         "star: an ack does not wait for values",
         "efficient --virtual --bin star",
     ),
