@@ -244,6 +244,14 @@ fn the_star_prints_what_the_readme_and_the_reference_show() {
         let (_, rest) = rest.split_once("```json\n").unwrap();
         let (output, _) = rest.split_once("```").unwrap();
 
-        assert_eq!(run(STAR, input.as_bytes()), output, "update {path}");
+        // The incarnation is random, so any number will do.
+        let split = |text: &str| {
+            let (before, rest) = text.split_once(r#""incarnation":"#).expect(path);
+            let (number, after) = rest.split_once(',').expect(path);
+            assert!(number.parse::<u32>().is_ok_and(|it| it > 0), "{number}");
+            [before, after].map(str::to_owned)
+        };
+        let printed = run(STAR, input.as_bytes());
+        assert_eq!(split(&printed), split(output), "update {path}");
     }
 }
