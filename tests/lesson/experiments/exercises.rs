@@ -2,45 +2,23 @@
 
 use std::fs;
 
-use super::{PAGE, Project, TRAP, edit_link, find_solution};
-use crate::pages::read;
+use super::{Project, edit_link, find_solution};
 
 const BACKOFF: &str = "A capped backoff";
 const GO_BACK_N: &str = "Send each value once";
-const RESTART: &str = "Survive a restart, without a disk";
 
-const GAP_CHECK: &str = "delta.offset > self.received";
-const HELLO: &str = " || !self.knows_us";
-
-/// Stars that lose a value: an exercise, a piece of its solution, and what replaces that piece.
-const WRONG_STARS: [(&str, &str, &str); 11] = [
+/// Stars that lose a value: a section, a piece of its diff, and what replaces that piece.
+const WRONG_STARS: [(&str, &str, &str); 6] = [
     (BACKOFF, ".min(2)", ""),
     (BACKOFF, ".min(2)", ".min(3)"),
-    (GO_BACK_N, GAP_CHECK, "false"),
+    (GO_BACK_N, "if delta.", "if false && delta."),
     (
         GO_BACK_N,
-        GAP_CHECK,
-        "!delta.values.is_empty() && delta.offset > self.received",
+        "if delta.",
+        "if !delta.values.is_empty() && delta.",
     ),
-    (RESTART, TRAP, ""),
-    (RESTART, "delta.yours != self.epoch", "delta.yours == 0"),
-    (RESTART, "..empty", "received: self.received, ..empty"),
-    (
-        RESTART,
-        "flush_at: Some(now)",
-        "flush_at: (!self.always_batches || their_epoch > 0).then_some(now)",
-    ),
-    (RESTART, HELLO, ""),
-    (
-        RESTART,
-        HELLO,
-        " || !self.knows_us && { self.tries += 1; self.tries < 5 }",
-    ),
-    (
-        RESTART,
-        HELLO,
-        " || !self.knows_us && { self.tries += 1; self.tries < 10 }",
-    ),
+    (GO_BACK_N, ".max(delta.acked)", ""),
+    ("Incarnations", "", ""),
 ];
 
 impl Project {
@@ -60,20 +38,11 @@ impl Project {
 }
 
 #[test]
-#[ignore = "builds the star's tests four times: ./run.sh lesson"]
+#[ignore = "builds the star's tests three times: ./run.sh lesson"]
 fn the_clusters_tests_pass_each_solution() {
     let project = Project::copy("exercises");
-    let plain = "./run.sh test --test star cluster";
-    let with_restarts = &*format!("RESTARTS=1 {plain}");
-    assert!(read(PAGE).contains(with_restarts));
-
-    for title in [BACKOFF, GO_BACK_N, "A second hub", RESTART] {
-        let command = if title == RESTART {
-            with_restarts
-        } else {
-            plain
-        };
-        let printed = project.run(&find_solution(title), command);
+    for title in [BACKOFF, GO_BACK_N, "A second hub"] {
+        let printed = project.run(&find_solution(title), "./run.sh test --test star cluster");
         assert!(printed.contains("result: ok. 4 "), "{title}:\n{printed}");
     }
     assert!(!project.0.join("target/stories").exists());
@@ -86,12 +55,7 @@ fn each_wrong_star_leaves_a_short_story_with_a_missing_value() {
     let home = Project::export("wrong-stars");
     for (title, right, wrong) in WRONG_STARS {
         let diff = find_solution(title).replace(right, wrong);
-        let diff = diff.replace("knows_us: bool,", "knows_us: bool, tries: u32,");
-        let command = format!(
-            "RESTARTS={} cargo test survived",
-            u8::from(title == RESTART)
-        );
-        let [_, story, traced] = home.fail(&diff, &command);
+        let [_, story, traced] = home.fail(&diff, "cargo test survived");
 
         let events = story.lines().filter(|it| it.starts_with(char::is_numeric));
         assert!(events.count() <= 10, "{story}");
@@ -124,7 +88,8 @@ fn a_panic_shows_its_line_once_and_its_seed_repeats_it() {
     let [printed, story, traced] = home.fail(diff, "cargo test cluster::random");
     assert_eq!(printed.matches("panicked at").count(), 1, "{printed}");
     assert!(printed.contains("src/star/link.rs:"), "{printed}");
-    assert_eq!(story.matches(" broadcast ").count(), 3, "{story}");
+    let events = story.lines().filter(|it| it.starts_with(char::is_numeric));
+    assert_eq!(events.count(), 3 + 1, "{story}");
     assert!(traced.contains("ack < 3"), "{traced}");
 
     let seed = story.split_whitespace().find(|it| it.starts_with("SEED="));
@@ -174,7 +139,7 @@ fn a_star_that_spins_or_sends_huge_lines_is_stopped() {
 #[test]
 #[ignore = "builds the star's tests: ./run.sh lesson"]
 fn a_sleepless_star_gets_no_pass_and_logs_only_its_replay() {
-    let only_new = "if dbg!(end) > self.received { eprintln!(\"new\");";
+    let only_new = "if dbg!(offset + values.len()) > self.received { eprintln!(\"new\");";
     let diff = edit_link("if !values.is_empty() {", only_new);
     let [printed, story, traced] =
         Project::export("sleepless-star").fail(&diff, "cargo test asleep");
@@ -189,7 +154,7 @@ fn a_sleepless_star_gets_no_pass_and_logs_only_its_replay() {
         "{traced}"
     );
 
-    for log in ["] end = ", "\nnew\n"] {
+    for log in ["values.len() = ", "\nnew\n"] {
         assert!((1..40).contains(&printed.matches(log).count()), "{printed}");
     }
 }
