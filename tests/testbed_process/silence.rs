@@ -54,6 +54,9 @@ fn acks_of_acks_fail_with_evidence() {
     let stdout = trace(1, &dir, PORT, "star");
     stdout.assert_contains_all(&["still active", "n0, n1, n2 and n3 sent", "\"delta\""]);
     stdout.assert_lacks("missing");
+
+    let story = "nodes 2\nlatency 0\nexpect silence\n0 broadcast n1 11";
+    trace(1, &dir, story, "star").assert_contains("still active");
 }
 
 #[test]

@@ -122,9 +122,7 @@ impl Schedule {
 
     /// Cancels the delivery of message `id`, if it is still in flight.
     pub fn take_packet(&mut self, id: u64) -> Option<Packet> {
-        let is_wanted =
-            |event: &Queued| matches!(event, Queued::Deliver(packet) if packet.id == id);
-        match self.queue.remove(is_wanted)? {
+        match self.queue.remove(is_delivery(id))? {
             Queued::Deliver(packet) => Some(packet),
             _ => None,
         }
@@ -185,8 +183,8 @@ impl Schedule {
         }
     }
 
-    /// Notes a message that a node sends. If it fails `expect silence`, the story ends at once, so
-    /// that the recording ends with the evidence.
+    /// Notes a message that a node has sent. If it fails `expect silence`, the story ends with it
+    /// in flight, even without latency, so that a transcript also shows the nodes as active.
     pub fn handle_send(&mut self, now: Instant, message: Sent) {
         let time = self.load_time(now);
         let is_running = matches!(self.phase, Phase::Load | Phase::Quiet);
@@ -195,10 +193,13 @@ impl Schedule {
         };
 
         silence.handle_send(time, message);
+        if !silence.is_overdue(time) || self.queue.remove(is_delivery(message.id)).is_none() {
+            return;
+        }
+
+        silence.chatter = Some(message.id);
         let is_end = |event: &Queued| matches!(event, Queued::EndOfLoad | Queued::FinalRequests);
-        if silence.chatter().is_some()
-            && let Some(end) = self.queue.remove(is_end)
-        {
+        if let Some(end) = self.queue.remove(is_end) {
             self.add(now, end);
         }
     }
@@ -213,7 +214,7 @@ impl Schedule {
 
     /// The `id` of the message that has failed `expect silence`, if one has.
     pub fn chatter(&self) -> Option<u64> {
-        self.silence.as_ref()?.chatter()
+        self.silence.as_ref()?.chatter
     }
 
     pub fn extended_until(&self) -> Duration {
@@ -248,6 +249,11 @@ impl Schedule {
     pub fn story_time(&self, time: Instant) -> Option<Instant> {
         Some(Instant::ZERO + (time - (self.load_start + self.story_delay?)))
     }
+}
+
+/// Picks the events that deliver message `id`.
+fn is_delivery(id: u64) -> impl Fn(&Queued) -> bool {
+    move |event| matches!(event, Queued::Deliver(packet) if packet.id == id)
 }
 
 #[cfg(test)]

@@ -29,8 +29,8 @@ pub struct Silence {
     undelivered: BTreeMap<(usize, usize), u64>,
     /// Whether the story kills a node, which may take its time to catch up.
     has_kill: bool,
-    /// The `id` of the first message that was sent after the [limit](SILENCE_LIMIT).
-    chatter: Option<u64>,
+    /// The `id` of the message that has failed the story, if one has.
+    pub chatter: Option<u64>,
 }
 
 impl Silence {
@@ -50,9 +50,6 @@ impl Silence {
     pub fn handle_send(&mut self, now: Duration, message: Sent) {
         self.last_traffic = now;
         self.undelivered.insert(message.link, message.id);
-        if now >= self.last_event + SILENCE_LIMIT {
-            self.chatter.get_or_insert(message.id);
-        }
     }
 
     pub fn handle_arrival(&mut self, now: Duration, message: Sent) {
@@ -62,9 +59,9 @@ impl Silence {
         }
     }
 
-    /// The `id` of the message that fails the story, if one has.
-    pub fn chatter(&self) -> Option<u64> {
-        self.chatter
+    /// Whether the nodes have had their time, so that another message fails the story.
+    pub fn is_overdue(&self, now: Duration) -> bool {
+        self.chatter.is_none() && now >= self.last_event + SILENCE_LIMIT
     }
 
     /// How long to wait before asking again. Zero if the story can end.
