@@ -67,12 +67,12 @@ fn every_step_of_the_tour_fits_a_projector() {
     );
     page.check_none(
         "a caption shades what is in flight, even if it is dropped, or else what is unacked",
-        "const subjects = {5: '1-0', 13: '1-0,0-2', 15: '1-0', 18: '0-1,0-2', 23: '2-0', 24: '2-0', 27: '1-0', 31: '2-0'};
+        "const subjects = {5: '1-0', 13: '1-0,0-2', 15: '1-0', 17: '0-1,0-2', 23: '2-0', 24: '2-0', 27: '1-0', 31: '2-0'};
          nonEmpty(run.sentences.filter(isSay)).flatMap((caption, index) => {
            showEvent(run.sentences.indexOf(caption));
            drawAll();
            const [number, rows] = [index + 1, all('.stream.shaded').map(each => each.id.slice(-3))];
-           const counts = [1, 2, 3, 4, 16, 36].includes(number) ? [0] : [1, 2];
+           const counts = [1, 2, 3, 4, 19, 36].includes(number) ? [0] : [1, 2];
            const isRight = number in subjects ? rows.join() === subjects[number] : counts.includes(rows.length);
            return isRight ? [] : [`${number}: ${rows}`];
          })",

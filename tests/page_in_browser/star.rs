@@ -24,7 +24,7 @@ const FULL_NODE_TERMS: &str = "(async () => {
     await read();
   }
   $('clear').click();
-  return [...new Set(texts.join(' ').match(/epoch|incarnation|probe|suspect|healthy|backup|latency target|digest|slot|undefined|NaN/gi))];
+  return [...new Set(texts.join(' ').match(/epoch|probe|suspect|healthy|backup|latency target|digest|slot|undefined|NaN/gi))];
 })()";
 
 /// Selects a message of each kind, and returns the details: a delta, an ack, a retransmission.

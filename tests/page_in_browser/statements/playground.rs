@@ -55,8 +55,8 @@ const KINDS: &[(&[&str], &str)] = &[
     (&["txn"], "step writes, table nothing, table reply, why not"),
     (
         &["star"],
-        "status tick, status input, ring, slow, cell acked, cell sent, cell batch, mark, \
-         stream unsent, stream owed, stream down, why holding, why lost, why queued, why earlier",
+        "status tick, status input, ring, slow, cell acked, cell sent, cell batch, cell over, \
+         step hello, wire hello, mark, stream unsent, stream owed, stream down, why holding, why lost, why queued, why earlier",
     ),
     (
         &[ANY],
@@ -76,14 +76,14 @@ const MIN_STORIES: usize = 3;
 
 /// The star's stories that seeds rarely produce, which take the place of its first ones.
 const RARE_FOR_STAR: &[&str] = &[
-    // n1 retransmits forever.
+    // n1 restarts, and reuses its offsets.
     "nodes 2; 0 broadcast n1 11; 0 broadcast n1 12; 500 kill n1; 600 start n1; 700 broadcast n1 13",
     // A request and a delta wait for the last step.
     "nodes 2; 0 kill n0; 0 broadcast n1 12; 50 broadcast n0 11; 1000 start n0",
     // The ack delay causes a retransmission.
     "nodes 2; latency 400; 0 broadcast n1 11",
     "nodes 3; latency 400; 0 broadcast n2 11; 9000 lose n0 n1 either",
-    // The hub retransmits forever.
+    // The hub restarts, and reuses its offsets.
     "nodes 2; 0 broadcast n0 11; 0 broadcast n0 12; 900 kill n0; 900 start n0; 950 broadcast n0 13",
     // A value is sent twice.
     "nodes 2; 0 broadcast n1 11; 1000 broadcast n1 11",
@@ -93,6 +93,9 @@ const RARE_FOR_STAR: &[&str] = &[
     "nodes 2; 0 broadcast n1 11; 0 kill n1; 100 start n1; 200 broadcast n1 12",
     // Only the first kill loses anything.
     "nodes 2; 0 broadcast n0 11; 2000 kill n1; 2100 start n1; 3000 kill n1; 3100 start n1",
+    // An ack is for a dead incarnation, and a late delta of that one looks like another restart.
+    "nodes 2; 0 duplicate n1 n0 after 4000; 0 broadcast n1 11; 500 kill n1; 600 start n1; \
+     700 broadcast n1 12",
     // The warm-up is still spreading when the story begins.
     "nodes 3; warm; latency 1000; 0 broadcast n1 11",
 ];

@@ -128,13 +128,11 @@ const attemptFacts = (truth, node, isAttempt) => {
 };
 
 /** Whether a star has a value that it has yet to send to some neighbour. */
-const isHolding = (truth, node, value) => {
-  const since = truth.lastKill(node);
-  const gain = truth.gains[node].find(each => each.value === value && each.at > since);
-  const isCarrier = ({at, body}) => since < at && at <= t && body.values.includes(value);
-  const peers = truth.nodes.filter(peer => !node !== !peer && peer !== gain?.from);
-  return gain?.at <= t && peers.some(peer => !truth.deltas(node, peer).some(isCarrier));
-};
+const isHolding = (truth, node, value) =>
+  truth.nodes
+    .filter(peer => truth.isStar && !node !== !peer)
+    .map(peer => truth.linkEnd(node, peer))
+    .some(({values, first, sent}) => values.slice(sent - first).includes(value));
 
 const valueWhyFacts = (truth, value) => {
   const missing = lacking(truth, value);

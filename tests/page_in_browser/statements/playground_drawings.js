@@ -26,6 +26,8 @@ const roleFacts = (truth, node) => {
     const last = truth.deltas(leaf, node).findLast(({at}) => at <= t);
     return last?.at > truth.lastKill(leaf) && last.body.need % 2 === 1;
   };
+  const isLinked = leaf => truth.messages.some(each => joins(each, 0, leaf));
+  if (truth.isStar && !truth.nodes.slice(1).every(isLinked)) return '';
   if (node === 0) return 'hub';
   return truth.running().some(leaf => leaf > node && isNeededBy(leaf)) ? 'backup hub' : 'leaf';
 };
@@ -87,6 +89,8 @@ const checkLinks = truth => {
       armed: truth.isArmed(a, b),
       used: truth.sent().some(each => joins(each, a, b)),
     });
+    if (truth.isStar)
+      expectClasses('link', link, {absent: !truth.messages.some(each => joins(each, a, b))});
     for (const text of textsOf(`#${link.id} title`))
       expectFacts('link', text, `n${a} n${b} ${truth.isCut(a, b) ? 'cut' : ''}`);
   }
@@ -154,10 +158,14 @@ const checkPill = (truth, pill, message) => {
 
 const checkWireFormat = (truth, message) => {
   inspect(run.byId.get(message.id));
-  const wire = {src: `n${message.from}`, dest: `n${message.to}`, body: message.body};
+  const {from, to} = message;
+  const wire = {src: `n${from}`, dest: `n${to}`, body: message.body};
   expect('wire', JSON.parse($('wire').textContent), wire);
   expectFacts('wire', $('subject').textContent, `sent ${inSeconds(message.at)}`);
-  expectFacts('wire', $('answer').textContent, sendingFacts(truth, message));
+
+  const yours = message.body.yours ? `n${to} ack ack` : `0 hello n${to} ack replies`;
+  const label = truth.isStar ? `n${from} n${to} sends all ${yours}` : '';
+  expectFacts('wire', $('answer').textContent, `${sendingFacts(truth, message)} ${label}`);
 };
 
 /** A message has a pill while it is in flight. A lost one may keep it until it has faded. */
@@ -310,17 +318,26 @@ const checkCells = (row, to, sender, receiver) => {
 
     const [offsets, value, state] = [...cell.children].map(each => each.textContent);
     const [first, last = first] = offsets.split('\u2013').map(Number);
+    if (last < sender.first) {
+      const words = last + 1 === sender.first ? ['started', 'over'] : [undefined, undefined];
+      expect('cell', [first, value, state], [offset, ...words]);
+      offset = last + 1;
+      continue;
+    }
+
     const stateAt = at => (at < sender.acked ? 'acked' : at < sender.sent ? 'sent' : 'batch');
     const states = [offset, last].map(at => (at < sender.length ? stateAt(at) : undefined));
     expect('cell', [first, state, cell.classList[1]], [offset, ...states]);
-    if (state) expect('cell', value, first < last ? '\u2026' : `${sender.values[first]}`);
+    if (state)
+      expect('cell', value, first < last ? '\u2026' : `${sender.values[first - sender.first]}`);
     offset = last + 1;
   }
   expect('cell', offset, Math.max(sender.length, receiver.received));
 };
 
 const checkStreams = truth => {
-  for (const row of nonEmpty(all('.stream'))) {
+  expect('stream', all('.stream').length > 0, truth.messages.length > 0);
+  for (const row of all('.stream')) {
     const [from, to] = row.firstChild.textContent.match(/\d+/g).map(Number);
     const [sender, receiver] = [truth.linkEnd(from, to), truth.linkEnd(to, from)];
     checkCells(row, to, sender, receiver);

@@ -27,11 +27,14 @@ const logItemFacts = item => {
   return [`question term ${item.term}`, 'term?'];
 };
 
+const isHello = ({body}) => body.yours === 0 && !body.values.length;
+
 /** A message's content in a sentence, and its label on a pill. */
 const contentFacts = (truth, message) => {
   const [{body}, payload] = [message, truth.payload(message)];
   const short = payload.length > 4 ? `${payload.slice(0, 3)} ${payload.length - 3}` : `${payload}`;
 
+  if (isHello(message)) return ['hello', 'hello'];
   if (body.type === 'census') return ['cluster', 'census'];
   if (body.type === 'sync') return ['digest', 'digest'];
   if (truth.write === 'send' && body.values?.length) {
@@ -46,7 +49,7 @@ const contentFacts = (truth, message) => {
 };
 
 const numberFacts = (truth, {body}) => {
-  if (truth.write !== 'broadcast' || body.type === 'sync') return '';
+  if (truth.write !== 'broadcast' || body.type === 'sync' || isHello({body})) return '';
   return `${body.values?.length ? `offset ${body.offset}` : ''} ack ${body.ack}`;
 };
 
@@ -57,7 +60,8 @@ const haste = (truth, {at, from, to, original}) => {
   const [timeout, roundTrip] = [at - original.at, 2 * truth.latency];
   if (timeout < roundTrip) return [Math.round(timeout), roundTrip];
 
-  const isAck = each => each.at >= original.end && each.body.ack >= endOf(original);
+  const isAck = ({at, body}) =>
+    at >= original.end && body.yours === original.body.incarnation && body.ack >= endOf(original);
   const ack = original.fate === 'arrived' && truth.deltas(to, from).find(isAck);
   const held = ack ? ack.at - original.end : 0;
   const isBlamed = 200 < timeout - held && timeout - held <= roundTrip;

@@ -89,6 +89,7 @@ class Truth {
           due: this.dueOf(each),
           value,
           from: each.from,
+          index: each.endIndex,
         })),
       );
     return [...given, ...passed].sort((a, b) => a.at - b.at || a.due - b.due);
@@ -217,34 +218,56 @@ class Truth {
     return distinct(entries.flatMap(each => each.msg ?? []));
   }
 
-  /** One end of a star's link, by "The rules" in star.md. Each wait is the time of its start. */
+  /** The values that a link has queued, if `restart` is the delta that made it start over. */
+  findQueued(node, peer, isPast, restart) {
+    const gains = this.gains[node]
+      .filter(({at}) => isPast(at))
+      .filter((gain, _, all) => gain === all.find(({value}) => value === gain.value));
+    const isOld = ({at, due, index = -1}) =>
+      restart && (at - restart.end || due - this.dueOf(restart) || index - restart.endIndex) < 0;
+
+    const old = sorted(gains.filter(isOld).map(({value}) => value));
+    const later = gains.filter(gain => !isOld(gain) && gain.from !== peer);
+    return [...old.map(value => ({value, at: restart.end})), ...later];
+  }
+
+  /** One end of a star's link, by the rules in star.md. Each wait is the time of its start. */
   linkEnd(node, peer) {
     const since = this.lastKill(node);
     const isPast = at => since < at && at <= t;
     const sent = this.deltas(node, peer).filter(({at}) => isPast(at));
-    const received = this.messages
+    const sentBefore = index => Math.max(0, ...sent.filter(each => each.index < index).map(endOf));
+    const arrived = this.messages
       .filter(each => each.from === peer && each.to === node && each.fate === 'arrived')
       .filter(({end}) => isPast(end))
       .sort((a, b) => a.endIndex - b.endIndex);
-    const gains = this.gains[node].filter(({at}) => isPast(at));
-    const stream = gains.filter(
-      gain => gain.from !== peer && gain === gains.find(({value}) => value === gain.value),
-    );
 
-    const sentBefore = index => Math.max(0, ...sent.filter(each => each.index < index).map(endOf));
-    const acks = received.filter(({body, endIndex}) => body.ack <= sentBefore(endIndex));
-    const [acked, count] = [Math.max(0, ...acks.map(({body}) => body.ack)), sentBefore(Infinity)];
+    // Each change of incarnation makes the link start over, one offset further on.
+    const restarts = arrived
+      .slice(1)
+      .filter(({body}, index) => body.incarnation !== arrived[index].body.incarnation);
+    const first = restarts.reduce((at, {endIndex}) => Math.max(at, sentBefore(endIndex)) + 1, 0);
+    const received = arrived.slice(Math.max(0, arrived.indexOf(restarts.at(-1))));
+    const stream = this.findQueued(node, peer, isPast, restarts.at(-1));
+
     const last = sent.at(-1);
-    const owed = received.find(each => each.body.values.length && !(each.endIndex < last?.index));
+    const isOurs = ({body}) => body.yours === last?.body.incarnation;
+    const acks = received.filter(
+      each => isOurs(each) && each.body.ack <= sentBefore(each.endIndex),
+    );
+    const acked = Math.max(first, ...acks.map(({body}) => body.ack));
+    const count = Math.max(first, sentBefore(Infinity));
+    const needsAck = each => each.body.values.length || !isOurs(each);
     return {
       values: stream.map(each => each.value),
-      length: stream.length,
+      first,
+      length: first + stream.length,
       acked,
       sent: count,
       received: Math.max(0, ...received.map(endOf)),
-      unsent: stream[count]?.at,
+      unsent: stream[count - first]?.at,
       unacked: acked < count ? last.at : undefined,
-      owed: owed?.end,
+      owed: received.find(each => needsAck(each) && !(each.endIndex < last?.index))?.end,
     };
   }
 }

@@ -48,7 +48,7 @@ const checkRates = () => {
 
   const isOther = ({body}) => truth.design !== 'other' && body.offset === undefined;
   const seriesOf = it =>
-    isOther(it) ? 'other' : kindOfMessage(it).replace(/^ack/, 'standalone ack');
+    isOther(it) ? 'other' : kindOfMessage(it).replace(/^(ack|hello)/, nameAcks());
   const series = Map.groupBy(truth.sent, seriesOf);
   const names = rows[0].split('|').slice(1, -1);
   expect(

@@ -4,21 +4,33 @@ const peersOf = src =>
   truth.design === 'other' ? [] : truth.nodes.filter(dest => truth.isOnTree({src, dest}));
 
 /** `queue` has the values that have yet to be sent, each with the time since which it waits. */
-const emptyLink = () => ({sent: 0, acked: 0, received: 0, offsets: new Set(), queue: new Map()});
+const emptyLink = () => ({
+  ...{sent: 0, acked: 0, received: 0, theirs: 0},
+  ...{offsets: new Set(), queue: new Map()},
+});
 
 /** Returns the times since which the segment's new values have waited. */
-const sendOnLink = (link, {offset, una = offset, epoch, values = []}) => {
+const sendOnLink = (
+  link,
+  {offset, una = offset, incarnation, epoch = incarnation, values = []},
+) => {
   Object.assign(link, {epoch, acked: una, sent: Math.max(link.sent, offset + values.length)});
   const flushed = values.filter(it => link.queue.has(it)).map(it => [it, link.queue.get(it)]);
   for (const value of values) link.queue.delete(value);
   return flushed;
 };
 
-const receiveOnLink = (link, {offset, una = offset, ack, peer, values = []}) => {
+const receiveOnLink = (link, {offset, una = offset, ack, yours, peer = yours, values = []}) => {
   if (peer === link.epoch && ack <= link.sent) link.acked = Math.max(link.acked, ack);
   values.forEach((_, k) => link.offsets.add(offset + k));
   link.received = Math.max(link.received, una);
   while (link.offsets.has(link.received)) link.received++;
+};
+
+/** A star that hears from another incarnation skips an offset, and queues all that it holds. */
+const startOver = (link, t, held) => {
+  const queue = new Map([...held].map(value => [value, link.queue.get(value) ?? t]));
+  Object.assign(link, emptyLink(), {acked: link.sent + 1, sent: link.sent + 1, queue});
 };
 
 /** Returns each end of a link by `src dest`, with its `states` and the `batches` that left it. */
@@ -49,6 +61,15 @@ const replayLinks = () => {
     for (const link of endsOf.get(node))
       if (link.dest !== carrier?.src) change(link, t, () => link.queue.set(value, t));
   };
+  const meet = (t, link, incarnation) => {
+    const isNew = wordIf(
+      'a link that starts over',
+      link.theirs && link.theirs !== incarnation,
+      true,
+    );
+    if (isNew) change(link, t, () => startOver(link, t, held.get(link.src)));
+    link.theirs = incarnation;
+  };
   const kill = (t, node) => {
     held.get(node).clear();
     for (const link of endsOf.get(node) ?? []) {
@@ -58,6 +79,8 @@ const replayLinks = () => {
   };
 
   for (const {t, event, nodes, message: {id, src, dest, body} = {}, gains = []} of truth.steps) {
+    if (event === 'recv' && truth.design === 'star')
+      meet(t, ends.get(`${dest} ${src}`), body.incarnation);
     gains.forEach(it => gain(t, it));
     if (event === 'kill') namesOf(nodes).forEach(node => kill(t, node));
     if (body?.offset === undefined) continue;

@@ -6,8 +6,14 @@ const kindOfMessage = ({body, repeats}) => {
   if (!isOnStream({body})) return body.type;
   if (body.type === 'sync') return 'digest';
   if (body.type === 'ack' && body.missing) return 'gap report';
-  if (!body.values?.length) return 'ack';
+  if (!body.values?.length) return body.yours === 0 ? 'hello' : 'ack';
   return repeats === body.values.length ? 'retransmission' : 'delta';
+};
+
+/** Acks and hellos share a name in the counts and the charts. */
+const nameAcks = () => {
+  const mayHaveHellos = truth.isTruncated || truth.sent.some(it => kindOfMessage(it) === 'hello');
+  return `standalone ack${truth.design === 'star' && mayHaveHellos ? ' or hello' : ''}`;
 };
 
 const wordMessage = message => {
@@ -15,6 +21,7 @@ const wordMessage = message => {
   const kind = kindOfMessage(message);
   const name =
     wordIf('a retransmission', kind === 'retransmission', kind) ||
+    wordIf('a hello', kind === 'hello', kind) ||
     wordIf('a digest', kind === 'digest', kind) ||
     wordIf('a gap report', kind === 'gap report', kind) ||
     kind;
@@ -94,13 +101,19 @@ const wordFate = ({t, dest, fates}) => {
 
 /** Returns the numbers and the nodes that the explanation of each field of a segment must name. */
 const namedByFields = ({src, dest, body, repeats}) => {
-  const {offset, values = [], ack, peer} = body;
+  const {offset, values = [], ack, peer, yours} = body;
   const type =
     repeats === values.length
       ? repeats && [src]
       : values.length && [values.length - repeats, ...(repeats ? [repeats, src] : [])];
   if (truth.design === 'star')
-    return {type: type || [], offset: [dest, offset, src], ack: [src, ack, dest]};
+    return {
+      type: type || [],
+      offset: truth.hasKills ? [src, dest, offset] : [dest, offset, src],
+      ack: yours ? [src, ack, dest] : [dest],
+      incarnation: [src, dest],
+      yours: yours ? [dest] : [0, dest],
+    };
 
   return {
     type: type || [],
@@ -145,11 +158,12 @@ const checkFields = (message, list) => {
   expect('a link outside the tree', explanations[1].includes('not a'), !truth.isOnTree(message));
 
   const all = explanations.join();
-  const isPiggybacked = body.values?.length > 0 && (truth.design === 'full' || body.ack > 0);
+  const hasAck = truth.design === 'full' || (body.ack > 0 && body.yours > 0);
+  const isPiggybacked = body.values?.length > 0 && hasAck;
   expect('a piggybacked ack', all.includes('piggybacked'), isPiggybacked);
   expect(
     'the kind in an explanation',
-    /delta|retransmission|ack|gap/.exec(explanations[2])[0],
+    /delta|retransmission|ack|gap|hello/.exec(explanations[2])[0],
     kindOfMessage(message).split(' ')[0],
   );
 };
@@ -223,7 +237,12 @@ const checkMessages = () => {
   checkResumptions();
 
   const sortOfMessage = ([, it]) =>
-    [kindOfMessage(it), !it.repeats, it.fates.map(({why, wire}) => why ?? wire >= 0)].join();
+    [
+      kindOfMessage(it),
+      !it.repeats,
+      !it.body.yours,
+      it.fates.map(({why, wire}) => why ?? wire >= 0),
+    ].join();
   sample([...truth.sent.entries()], 8, sortOfMessage).forEach(checkMessage);
 
   const sortOfRequest = ([, it]) => [it.body.type, it.reply?.body.type, !it.gaveUp].join();

@@ -100,7 +100,7 @@ const readRecording = (allLines, history, outcome) => {
 
   return {
     ...{allLines, history, outcome, isTruncated, end, steps, sent, asked, faults},
-    ...{nodes, design, isSet, isOnTree},
+    ...{nodes, design, isSet, isOnTree, hasKills},
     finals: readHistory(history, asked, isTruncated ? end : Infinity),
     logs: readLogs(),
     dequeued: new Set(allLines.filter(it => it.event === 'dequeue').map(it => it.id)),

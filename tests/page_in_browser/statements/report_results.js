@@ -68,7 +68,7 @@ const checkMetrics = () => {
   const isOwn = truth.design !== 'other';
   const kinds = Object.entries({
     delta: counts.delta,
-    'standalone ack': counts.ack,
+    [nameAcks()]: counts.ack,
     digest: counts.sync,
   });
   kinds.push(['other', counts.total - sum(kinds.map(([, count]) => count))]);

@@ -29,7 +29,7 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
     if nodes > 2 && is_true_of_most(messages, |src, dest| src == hub || dest == hub) {
         return Layout {
             points: star(nodes, hub),
-            edges: edges((0..nodes).map(|leaf| (hub, leaf))),
+            edges: fit_edges((0..nodes).map(|leaf| (hub, leaf)), messages),
         };
     }
 
@@ -41,7 +41,7 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
                 Topology::Tree(fanout) => tree(nodes, fanout),
                 _ => grid(nodes),
             };
-            let edges = edges(links);
+            let edges = fit_edges(links, messages);
             return Layout { points, edges };
         }
     }
@@ -73,6 +73,23 @@ fn edges(links: impl IntoIterator<Item = (usize, usize)>) -> BTreeSet<(usize, us
         .filter(|(one, other)| one != other)
         .map(|(one, other)| (one.min(other), one.max(other)))
         .collect()
+}
+
+/// The edges of a `shape`. A node whose `messages` all take other links gets those instead.
+fn fit_edges(
+    shape: impl IntoIterator<Item = (usize, usize)>,
+    messages: &[(usize, usize)],
+) -> BTreeSet<(usize, usize)> {
+    let (shape, used) = (edges(shape), edges(messages.iter().copied()));
+    let mut strays = BTreeSet::from_iter(used.iter().flat_map(|&(one, other)| [one, other]));
+    for (one, other) in shape.intersection(&used) {
+        strays.remove(one);
+        strays.remove(other);
+    }
+
+    let has_stray = |(one, other): &(usize, usize)| strays.contains(one) || strays.contains(other);
+    let kept = shape.into_iter().filter(|edge| !has_stray(edge));
+    kept.chain(used.into_iter().filter(has_stray)).collect()
 }
 
 /// The distance between the two closest points; infinite if there are fewer than two.
@@ -180,6 +197,13 @@ mod tests {
         let edges = layout(25, &messages).edges;
         assert_eq!(edges.len(), 24);
         assert!(edges.contains(&(5, 24)) && !edges.contains(&(3, 9)));
+    }
+
+    #[test]
+    fn a_leaf_of_a_leaf_gets_no_edge_to_the_hub() {
+        let mut messages = Vec::from_iter((1..24).map(|leaf| (0, leaf)));
+        messages.push((1, 24));
+        assert_eq!(layout(25, &messages).edges, BTreeSet::from_iter(messages));
     }
 
     #[test]

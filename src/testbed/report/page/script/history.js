@@ -120,9 +120,9 @@ const handleSend = (i, t) => {
 
 // A segment states where its sender's stream stands. Its items no longer wait for this neighbour.
 const sendSegment = (link, i) => {
-  const {offset, una = offset, epoch} = messages.body[i];
-  if (link.epoch !== epoch) link.sent = 0;
-  link.epoch = epoch;
+  const {offset, una = offset, epoch, incarnation = epoch} = messages.body[i];
+  if (link.ours !== incarnation) link.sent = 0;
+  link.ours = incarnation;
   link.acked = una;
   link.sent = Math.max(link.sent, offset + messages.items[i].length);
   for (const item of messages.items[i]) link.waiting.delete(item);
@@ -140,14 +140,29 @@ const announceSlot = (hub, t, [next, every]) => {
 const handleReceive = (i, t) => {
   const [src, dest] = [messages.src[i], messages.dest[i]];
   const link = linkBetween(dest, src);
+  if (isStar && hasLabel(messages.body[i])) checkIncarnation(link, messages.body[i].incarnation, t);
   if (link && messages.kind[i] !== OTHER) changeLink(link, t, link => receiveSegment(link, i));
   for (const item of messages.items[i]) storeItem(dest, item, t, src, i);
 };
 
+// When the neighbour's incarnation changes, a star's link starts over, and queues all values.
+const checkIncarnation = (link, incarnation, t) => {
+  const hasChanged = link.theirs !== undefined && link.theirs !== incarnation;
+  link.theirs = incarnation;
+  if (!hasChanged) return;
+
+  const offset = link.sent + 1;
+  changeLink(link, t, link => Object.assign(link, {acked: offset, sent: offset, received: 0}));
+  for (const item of hasQueues ? storedItems[link.from] : [])
+    if (!link.waiting.has(item)) addWaitingItem(link, item, t);
+};
+
 const receiveSegment = (link, i) => {
-  const {offset, una = offset, ack, peer} = messages.body[i];
-  // Any other ack is for an earlier incarnation.
-  if ((isStar || peer === link.epoch) && ack <= link.sent) link.acked = Math.max(link.acked, ack);
+  const body = messages.body[i];
+  const {offset, una = offset, ack} = body;
+  // An ack for another incarnation is ignored.
+  const isOurs = isStar ? !hasLabel(body) || body.yours === link.ours : body.peer === link.ours;
+  if (isOurs && ack <= link.sent) link.acked = Math.max(link.acked, ack);
   if (!hasQueues) return;
 
   // Each range that begins at or below `received` moves it. Those after a gap are left.
@@ -162,7 +177,7 @@ const handleKill = (node, t) => {
   if (isStar) storedItems[node].clear();
   for (const other of neighbours[node]) {
     dropBatch(directionTo(node, other), t);
-    const empty = {sent: 0, acked: 0, received: 0, isSuspect: false, waiting: new Set()};
+    const empty = {sent: 0, acked: 0, received: 0, isSuspect: false, waiting: new Set(), theirs: undefined};
     changeLink(linkBetween(node, other), t, link => Object.assign(link, empty));
   }
 };

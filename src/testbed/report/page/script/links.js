@@ -19,7 +19,8 @@ const newLink = (from, to) => ({
   isSuspect: false, // whether `from` suspects `to`
   waiting: new Set(), // the items that were not sent yet, if `hasQueues`
   ahead: [], // the ranges of offsets that arrived after a gap
-  epoch: undefined, // the incarnation of `from`; the star has none
+  ours: undefined, // the incarnation of `from`, if its messages name it
+  theirs: undefined, // that of `to`, as far as a star knows it
   times: [],
   states: [],
 });
@@ -83,7 +84,7 @@ const directionsToHub = neighbours.map((list, node) =>
 const directionsToLeaves = neighbours.map((_, node) => newDirection(node, childrenOf(node), true));
 // The star's hub has a deadline for each leaf, so each is a direction. They share a list of batches.
 const directionsToOneLeaf = new Map(
-  (isStar ? childrenOf(root) : []).map(leaf => [
+  (isStar && hasTree ? childrenOf(root) : []).map(leaf => [
     leaf,
     newDirection(root, [leaf], true, directionsToLeaves[root].batches),
   ]),

@@ -30,7 +30,7 @@ const nodeDetails = node => {
   if (hasNodeLogs) addColumn('state', `suspect if ${name} has logged that no reply came in time`);
   explanation.style.marginTop = '8px';
   return [
-    pickedHeading(`Node ${name}, ${role}`),
+    pickedHeading(hasTree ? `Node ${name}, ${role}` : `Node ${name}`),
     paragraph(holdings + describeLastRead(node)),
     scrollingTable('links', columns, rows),
     explanation,

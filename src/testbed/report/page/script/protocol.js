@@ -37,7 +37,7 @@ const findHub = () => {
 const trafficHub = findHub();
 
 /**
- * Whether a message is a delta of `src/star.rs` with integer values, between the hub and a leaf.
+ * Whether a message is a delta of `src/star.rs` with integer values, between two nodes.
  * @param {{src: string, dest: string, body: any}} message
  */
 const isStarDelta = ({src, dest, body}) =>
@@ -45,7 +45,13 @@ const isStarDelta = ({src, dest, body}) =>
   [body.offset, body.ack].every(count => Number.isInteger(count) && count >= 0) &&
   Array.isArray(body.values ?? []) &&
   (body.values ?? []).every(Number.isInteger) &&
-  [src, dest].filter(name => name === data.names[trafficHub]).length === 1;
+  src !== dest &&
+  [src, dest].every(name => data.names.includes(name));
+
+/** @type {(body: any) => boolean} Whether a delta has the fields of `src/star/restart.rs`. */
+const hasLabel = ({incarnation, yours}) => [incarnation, yours].every(Number.isInteger);
+/** @type {(body: any) => boolean} Whether it is a hello and no more. One with values is a delta. */
+const isBareHello = body => hasLabel(body) && body.yours === 0 && !body.values?.length;
 
 /**
  * Whether the offsets follow the acks, as the star's do. They run ahead in a variation that sends
@@ -53,19 +59,27 @@ const isStarDelta = ({src, dest, body}) =>
  * @returns {boolean}
  */
 const offsetsFollowAcks = () => {
-  const acks = new Set();
+  const [starts, ends] = [new Set(), new Map()];
   for (const {src, dest, body} of traffic) {
-    if (body.offset > 0 && !acks.has(`${dest} ${src} ${body.offset}`)) return false;
-    acks.add(`${src} ${dest} ${body.ack}`);
+    // A link that starts over skips an offset.
+    const [start, stream] = [`${src} ${dest} ${body.offset}`, `${src} ${dest} ${body.incarnation}`];
+    if (hasLabel(body) && body.offset > (ends.get(stream) ?? 0)) starts.add(start);
+    ends.set(stream, body.offset + (body.values?.length ?? 0));
+
+    if (body.offset > 0 && !starts.has(start)) return false;
+    starts.add(`${dest} ${src} ${body.ack}`);
   }
   return traffic.some(({body}) => body.offset > 0) || traffic.every(({body}) => body.ack <= 1);
 };
 
 const isHubcast = !data.foreign;
-/** Whether the nodes are the star, or a port of it: they have streams and batches, but no more. */
+/** Whether the nodes are the star, or a port of it: they send its deltas, over any links. */
 const isStar =
-  !isHubcast && data.has_integers && trafficHub >= 0 && traffic.every(isStarDelta) && offsetsFollowAcks();
+  !isHubcast && data.has_integers && traffic.length > 0 && traffic.every(isStarDelta) && offsetsFollowAcks();
 // A port may write an empty list as null, as Go does.
 if (isStar) for (const {body} of traffic) body.values ??= [];
 /** Whether the report knows nothing about the nodes' protocol. */
 const isForeign = !isHubcast && !isStar;
+/** Whether the nodes form a known tree. Otherwise, only their messages show which links they have. */
+const hasTree =
+  isHubcast || (isStar && traffic.every(({src, dest}) => [src, dest].includes(data.names[trafficHub])));

@@ -249,7 +249,7 @@ const listMessageParts = () => {
   const {total, delta, ack, sync} = results.server_messages;
   return [
     {name: 'delta', count: delta},
-    {name: 'standalone ack', count: ack},
+    {name: ACKS_NAME, count: ack},
     {name: 'digest', count: sync},
     {name: 'other', count: total - delta - ack - sync},
   ];
@@ -366,7 +366,7 @@ const describeSources = () => {
     `The replay has ${formatNumber(eventTimes.length)} events.`,
   ];
   if (hasQueues) parts.push('Links, batches and backlog are derived from the messages.');
-  else if (isHubcast) parts.push('In this run, the messages do not show what waits inside a node, so there are no batches here.');
+  else if (!isForeign) parts.push('In this run, the messages do not show what waits inside a node, so there are no batches here.');
   if (isHubcast && hasNodeLogs) {
     parts.push('Suspects come from the nodes\u2019 logs (node-logs/).');
     if (!results.virtual) parts.push('Log lines are timestamped when the testbed reads them.');

@@ -144,11 +144,11 @@ const describeTree = indices => {
   const parts = [`${countFlights(indices)} in flight`];
   if (ADD_REQUEST) parts.unshift(`${plural(upperBound(addTimes, t), ITEM)} so far`);
   if (cut) {
-    const directions = plural(cut.pairs.size, 'direction') + (isForeign ? '' : ' of the tree');
+    const directions = plural(cut.pairs.size, 'direction') + (hasTree ? ' of the tree' : '');
     parts.push(`partition ${cut.kind} with ${directions} cut`);
   } else parts.push('no partition');
   if (suspectLinks) parts.push(`${plural(suspectLinks, 'link')} suspect`);
   if (backupHubs.length) parts.push(`backup hub: ${listNodes(backupHubs)}`);
-  const picture = isForeign ? 'The nodes' : 'The tree';
+  const picture = hasTree ? 'The tree' : 'The nodes';
   return `${picture} at ${formatSeconds(t)}: ${parts.join(', ')}.${hub ? ` ${hub}.` : ''}`;
 };

@@ -33,7 +33,7 @@ const placeTree = () => {
   }
   return (2 * Math.PI * 0.84) / slots;
 };
-const leafDistance = !isForeign ? placeTree() : centre >= 0 ? placeStar() : placeRing();
+const leafDistance = hasTree ? placeTree() : centre >= 0 ? placeStar() : placeRing();
 
 // The present picture: its canvas and size, the time, the positions, and the picked item's
 // arrivals.

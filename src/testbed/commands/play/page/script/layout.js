@@ -4,9 +4,12 @@ const narrowScreen = matchMedia('(max-width: 600px)');
 const nodeScale = () => Math.min(1, (narrowScreen.matches ? 8 : 9) / (run.nodes + 3));
 /**
  * On the ring, a node's outer side is free of links. But a big or narrow ring leaves no room for a
- * hub's messages.
+ * hub's messages. A star is laid out as one even before it has used all its links.
  */
-const isHubCentred = () => hasHub() && run.nodes > (isStar() ? 3 : 7);
+const isHubCentred = () =>
+  run.streams
+    ? run.nodes > 3 && run.streams.links.every(([low]) => low === 0)
+    : isHubcast && run.nodes > 7;
 
 /** @type {number[][]} The position of each node. */
 let places = [];
@@ -192,7 +195,14 @@ const ringSize = () => {
 
 let layout = '';
 const layOut = () => {
-  const wanted = [run.nodes, run.workload, run.service, isStar(), narrowScreen.matches].join();
+  const wanted = [
+    run.nodes,
+    run.workload,
+    run.service,
+    isStar(), isSmallStar(),
+    isHubCentred(),
+    narrowScreen.matches,
+  ].join();
   if (layout === wanted) return;
   layout = wanted;
   const [width, height] = ringSize();

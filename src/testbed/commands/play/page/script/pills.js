@@ -15,8 +15,6 @@ const pills = new Map();
 /** @type {(message: Message) => boolean} A dropped message has one until it has faded. */
 const hasPill = ({id}) => pills.has(String(id));
 
-const isSmallStar = () => isStar() && run.nodes <= MAX_NODES_WITH_ALL_STREAMS;
-
 let pillScale = 1;
 /** The graph shrinks to fit the window, but a small star's pills stay as legible as its streams. */
 const findPillScale = () => {

@@ -165,7 +165,7 @@ const showDetails = (title, text, message) => {
 const inspect = message =>
   showDetails(
     `Message sent at ${seconds(message.sent)}`,
-    describeSending(message) + describeMishap(message),
+    describeSending(message) + describeMishap(message) + explainLabel(message),
     message,
   );
 

@@ -110,6 +110,7 @@ const describeItems = (items, noun) =>
  */
 const describeBody = (body, payload) => {
   const [short, type] = [asText(abbreviate(payload)), asText(body.type)];
+  if (isBareHello(body)) return ['hello', 'a hello'];
   if (isStarDelta(body))
     return body.values?.length
       ? [
@@ -141,8 +142,10 @@ const describeBody = (body, payload) => {
  * The offset and the ack of a broadcast message, in any protocol that gives its fields these names.
  * @type {(body: any, payload: unknown[]) => string}
  */
-const describeNumbers = ({type, offset, ack}, payload) => {
-  if (run.workload !== 'broadcast' || (isHubcast && type === 'sync')) return '';
+const describeNumbers = (body, payload) => {
+  const {type, offset, ack} = body;
+  if (run.workload !== 'broadcast' || (isHubcast && type === 'sync') || isBareHello(body))
+    return '';
   const acked = Array.isArray(ack)
     ? abbreviate(ack.map(asText))
     : Number.isInteger(ack)
@@ -161,8 +164,22 @@ const withNumbers = (sentence, {numbers, body}) =>
 const describeExtras = body =>
   Object.entries(isStarDelta(body) ? body : {})
     .filter(([name]) => !['type', 'offset', 'values', 'ack'].includes(name))
+    .filter(([name]) => !hasLabel(body) || !['incarnation', 'yours'].includes(name))
     .map(([name, value]) => `, ${asText(name)}=${asText(value)}`)
     .join('');
+
+/** @type {(message: Message) => string} What a delta's fields for restarts mean, if it has them. */
+const explainLabel = ({from, to, body}) => {
+  if (!hasLabel(body)) return '';
+
+  const yours = body.yours
+    ? `\u201cyours\u201d is the incarnation of n${to} that the ack is for. Any other ignores the ack.`
+    : `\u201cyours\u201d is 0, which makes this a hello: n${to} ignores its ack, and replies in any case.`;
+  return (
+    `. \u201cincarnation\u201d is a random number that n${from} picks when it starts. ` +
+    `If it changes, the link starts over: n${to} sends all its values again. ${yours}`
+  );
+};
 
 /** @type {(message: Message, by: number) => string} Why its reply could not arrive by then. */
 const describeRoundTrip = (message, by) => {
