@@ -27,6 +27,9 @@ pub fn check(dir: &Path, story: &Story) -> Checked {
     check_files(story, &run)?;
     check_verdict(story, &run)?;
     check_claim(story, &run)?;
+    if story.node == Node::Star {
+        check_transcript(dir, &run)?;
+    }
     if story.write == "broadcast"
         && matches!(story.node, Node::Star | Node::Full)
         && let Some(claim) = find_false_claim(dir, &run)
@@ -87,7 +90,8 @@ fn check_restarts(story: &Story, run: &Recording) -> Checked {
 
 /// Checks a correct node whose faults are over, and that has had time to recover.
 fn check_recovery(story: &Story, run: &Recording) -> Checked {
-    let is_correct = matches!(story.node, Node::Star | Node::Full) && !may_forget(story, run);
+    let is_correct =
+        story.node == Node::Star || story.node == Node::Full && !may_forget(story, run);
     let is_healed = run.events(&["cut"]).count() == run.events(&["heal"]).count();
     if !is_correct || !is_healed || count_running(story, run) < story.nodes || story.has_end() {
         return Ok(());
@@ -109,9 +113,42 @@ fn check_recovery(story: &Story, run: &Recording) -> Checked {
         )?;
     }
 
+    if may_forget(story, run) {
+        let held = Some(find_held(run));
+        return require(
+            find_final_reads(story, run).values().all(|it| *it == held),
+            "no value is lost while a running star holds it",
+        );
+    }
     require(
         run.has_passed() || find_acknowledged(story, run) == 0,
         "a correct node passes once its faults are over",
+    )
+}
+
+/// Checks what the screen and the report say about the star's deltas.
+fn check_transcript(dir: &Path, run: &Recording) -> Checked {
+    let report = std::fs::read_to_string(dir.join("target/runs/trace/report.html")).unwrap();
+    let (_, data) = report.split_once(r#""sentences":"#).unwrap();
+    let (data, _) = data.split_once("</script>").unwrap();
+
+    let bugs = [
+        " skips ",
+        "uses offset",
+        "already acknowledged",
+        " had not ",
+        " has not sent ",
+    ];
+    let gaps = data.matches(" has not received ").count();
+    require(
+        data.contains(r#""end":null"#)
+            && !bugs.iter().any(|it| data.contains(it))
+            && gaps == data.matches("since its restart").count(),
+        "the star is not accused of a bug",
+    )?;
+    require(
+        !data.contains("incarnation") || run.events(&["kill"]).next().is_some(),
+        "incarnations come up only after a kill",
     )
 }
 
@@ -193,6 +230,38 @@ fn has_hang(run: &Recording) -> bool {
 /// Whether a node without a journal was killed.
 fn may_forget(story: &Story, run: &Recording) -> bool {
     !story.has_journal && run.events(&["kill"]).next().is_some()
+}
+
+/// The values that have reached any node since it was last killed, in a delta or from a client.
+fn find_held(run: &Recording) -> Writes {
+    let mut held: BTreeMap<String, Writes> = BTreeMap::new();
+    let (mut deltas, mut requests) = (BTreeMap::new(), BTreeMap::new());
+    for line in run.events(&["send", "recv", "kill"]) {
+        if text(line, "event") == "kill" {
+            for node in list(line, "nodes") {
+                held.remove(&format!("n{node}"));
+            }
+        } else if text(line, "event") == "send" {
+            let message = field(line, "message");
+            let (src, dest) = (text(message, "src"), text(message, "dest"));
+            let body = field(message, "body");
+            match text(body, "type") {
+                "delta" => _ = deltas.insert(int(line, "id"), (dest, list(body, "values"))),
+                "broadcast" => {
+                    _ = requests.insert((src, int(body, "msg_id")), int(body, "message"))
+                }
+                "broadcast_ok" => {
+                    *held.entry(src.into()).or_default() |=
+                        requests[&(dest, int(body, "in_reply_to"))];
+                }
+                _ => {}
+            }
+        } else if let Some((dest, values)) = deltas.get(&int(line, "id")) {
+            let values: Writes = values.iter().filter_map(Json::as_int).sum();
+            *held.entry(dest.to_string()).or_default() |= values;
+        }
+    }
+    held.values().fold(0, |all, values| all | values)
 }
 
 fn count_running(story: &Story, run: &Recording) -> usize {

@@ -60,7 +60,7 @@ pub fn draw(seed: u64) -> String {
         random.pick(&[0, 10, 100, 100, 300]),
     );
 
-    // The star does not survive a kill. Two workloads do so even without a journal.
+    // A kill can take the only star that has a value. Two workloads survive it without a journal.
     let is_volatile = ["echo", "unique-ids"].contains(&workload) && random.chance(60);
     let mut faults = vec!["partition", "pause"];
     faults.retain(|_| random.chance(40));

@@ -68,6 +68,7 @@ impl Story {
         let mut random = Random::new(seed);
         let (node, write) = random.pick(&[
             (Node::Star, "broadcast"),
+            (Node::Star, "broadcast"),
             (Node::Flood, "broadcast"),
             (Node::DeafStar, "broadcast"),
             (Node::Full, "broadcast"),

@@ -109,7 +109,7 @@ impl Diagram<'_> {
             .filter(|it| it[0].get("stroke-width") == "2")
         {
             let [x1, y1, x2] = it[0].pixels(["x1", "y1", "x2"]);
-            let is_ack = ["ack alone", "gap report", "digest"]
+            let is_ack = ["ack alone", "hello", "gap report", "digest"]
                 .iter()
                 .any(|words| self.sample(words, "stroke") == it[0].get("stroke"));
             let message = (
@@ -292,6 +292,13 @@ impl Diagram<'_> {
                     .any(|((src, ..), at)| (*src, *at) == (node, end));
                 assert!(is_flush, "n{node} sends nothing new at {end} ms");
             }
+            if program == Node::Star && start > first_kill && !kills.contains(&end) {
+                assert!(
+                    self.may_end_batch(node, end),
+                    "n{node}'s batch lasts until {end} ms"
+                );
+                cases.count("a star's batch after a kill", true);
+            }
             cases.count(
                 "a batch of the full node",
                 program == Node::Full && end < first_kill,
@@ -318,6 +325,25 @@ impl Diagram<'_> {
                 .map(|((node, start), end)| (node, start, end));
             cases.compare("the star's batches", bars, truth.collect());
         }
+    }
+
+    /// Whether a star sends values at this time, or starts a link over.
+    fn may_end_batch(&self, node: usize, ms: i64) -> bool {
+        let mut sends = self.facts.run.events(&["send"]);
+        let is_flush = sends.any(|it| {
+            let is_now = find_node(it, "src") == Some(node) && self.ms(time(it)) == ms;
+            is_now && !list_values(it).is_empty()
+        });
+
+        let mut incarnations = BTreeMap::new();
+        let passages = self.facts.passages.iter();
+        let mut arrivals = passages.filter(|it| it.dest == node && text(it.end, "event") == "recv");
+        is_flush
+            || arrivals.any(|it| {
+                let incarnation = int(body(it.send), "incarnation");
+                let previous = incarnations.insert(it.src, incarnation);
+                previous.is_some_and(|it| it != incarnation) && self.ms(time(it.end)) == ms
+            })
     }
 
     fn check_legend(&self, cases: &mut Cases) {

@@ -20,7 +20,7 @@ use crate::story::{Node, Story};
 const MIN_TIMES: usize = 3;
 
 /// How many cases the checks tell apart.
-pub const CASES: usize = 21;
+pub const CASES: usize = 22;
 
 /// A scene that random stories rarely have.
 const CUT_DURING_BATCH: &str = "nodes 3\nwarm\n0 broadcast n0 11\n20 cut n0\n40 heal\n";

@@ -114,9 +114,13 @@ impl MessageBreakdown {
             self.answered_repeats += 1;
         }
         if purpose == Purpose::Other {
-            // Hubcast's own node sends an acknowledgement as a `delta` message without values.
+            // Our own nodes send an ack, or the star's hello, as a `delta` message without values.
             let is_ack = message.kind() == "delta" && message.body.get("ack").is_some();
-            let kind = if is_ack { "ack" } else { message.kind() };
+            let kind = match message.body.get("yours").and_then(|it| it.as_int()) {
+                _ if !is_ack => message.kind(),
+                Some(0) => "hello",
+                _ => "ack",
+            };
             *self.others.entry(kind.into()).or_default() += 1;
         }
     }

@@ -113,9 +113,12 @@ fn find_newest_value(values: &Values<'_>, message: &Message<'_>) -> BTreeSet<usi
 }
 
 /// A message's type and fields, which are sorted because their order differs between languages.
+/// The star's incarnations are left out, since they say nothing about a value.
 fn quote(message: &Message<'_>) -> String {
     let mut body = message.body.load();
+    let has_label = ["incarnation", "yours"].map(|it| body.get(it).is_some()) == [true; 2];
     if let Json::Object(fields) = &mut body {
+        fields.retain(|(name, _)| !(has_label && ["incarnation", "yours"].contains(&&**name)));
         fields.sort_by(|one, other| one.0.cmp(&other.0));
     }
     let fields = describe_fields(&body, &Focus::default());
