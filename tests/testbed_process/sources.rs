@@ -187,7 +187,8 @@ fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
         "a copy should run as our star"
     );
 
-    home.edit(TIMER, "self.retransmit_at = None;");
+    // The unused variable gets a warning, which must be shown once.
+    home.edit(TIMER, "self.retransmit_at = None; let unused = now;");
     fs::rename(home.0.join("src/star.rs"), home.0.join("src/my node.rs")).unwrap();
     let sources = files::list_visible(home.0.join("src"));
     let failed = home.run(1, &format!("{partition} 'src/my node.rs'"));
@@ -226,10 +227,12 @@ fn the_transcript_has_messages_at_init_and_extra_fields() {
     home.add_own_module();
 
     // Every file has the execute bit on many shared folders.
-    home.shell("chmod +x src/star.rs; printf 'nodes 2\\n500 end' >a.story");
+    home.shell("chmod +x src/star.rs; printf 'nodes 2\\n1300 end' >a.story");
     let stdout = home.run(0, "trace a.story --bin src/star.rs").stdout;
+    // Each hello has a row, and its reply has two.
+    assert_eq!(stdout.matches("'s hello, run=77").count(), 2, "{stdout}");
     assert_eq!(stdout.matches(" sends ").count(), 2, "{stdout}");
-    assert_eq!(stdout.matches("run=77").count(), 4, "{stdout}");
+    assert_eq!(stdout.matches("run=77").count(), 6, "{stdout}");
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! A verdict claims only what its run has tested, whatever the options.
 //!
-//! The flood misses both challenges and never retries, and the star does not survive a restart. So
-//! a run that says otherwise has tested too little, and must admit it. The exception is a flood
-//! that got every value through by another route, although a partition dropped messages.
+//! The flood misses both challenges, never retries and does not survive a restart. So a run that
+//! says otherwise has tested too little, and must admit it. The exception is a flood that got every
+//! value through by another route, although a partition dropped messages.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -25,8 +25,8 @@ const COMMANDS: [&str; 6] = [
     "test -w broadcast --time-limit 20 --rate 10 --latency 100 --bin flood",
     "partition --bin flood",
     "test -w broadcast --time-limit 20 --rate 10 --nemesis partition --bin flood",
-    "crash --bin star",
-    "test -w broadcast --time-limit 20 --rate 10 --nemesis kill --bin star",
+    "crash --bin flood",
+    "test -w broadcast --time-limit 20 --rate 10 --nemesis kill --bin flood",
 ];
 
 const OPTIONS: [(&str, &[&str]); 8] = [
@@ -196,12 +196,18 @@ fn a_kill_before_the_first_write_is_not_counted() {
 #[test]
 fn the_default_seed_has_a_kill_that_hits() {
     let args = "--nemesis kill --node-count 3 --rate 5 --time-limit 20";
-    assert!(run(&format!("test -w broadcast {args} --bin star")).fails());
+    assert!(run(&format!("test -w broadcast {args} --bin flood")).fails());
 
     for workload in ["echo", "g-counter", "txn-rw-register"] {
         let run = run(&format!("test -w {workload} {args}"));
         assert_eq!(run.counts.count_hits(FaultType::Kill), 1, "in {workload}");
     }
+}
+
+#[test]
+fn the_star_survives_the_kills_of_crash() {
+    let run = run("crash --bin star --seed 1");
+    assert!(run.passes() && run.counts.count_hits(FaultType::Kill) > 0);
 }
 
 #[test]
