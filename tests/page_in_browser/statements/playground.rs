@@ -96,6 +96,10 @@ const RARE_FOR_STAR: &[&str] = &[
     // An ack is for a dead incarnation, and a late delta of that one looks like another restart.
     "nodes 2; 0 duplicate n1 n0 after 4000; 0 broadcast n1 11; 500 kill n1; 600 start n1; \
      700 broadcast n1 12",
+    // The nodes are still sending when the recording stops.
+    "nodes 2; latency 2000; 0 broadcast n0 11; 0 lose n0 n1",
+    "nodes 2; latency 2000; 0 broadcast n1 11; 0 lose n1 n0",
+    "nodes 3; latency 2000; 0 broadcast n0 11; 0 lose n0 n1",
     // The warm-up is still spreading when the story begins.
     "nodes 3; warm; latency 1000; 0 broadcast n1 11",
 ];

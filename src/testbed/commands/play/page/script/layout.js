@@ -199,7 +199,8 @@ const layOut = () => {
     run.nodes,
     run.workload,
     run.service,
-    isStar(), isSmallStar(),
+    isStar(),
+    isSmallStar(),
     isHubCentred(),
     narrowScreen.matches,
   ].join();
