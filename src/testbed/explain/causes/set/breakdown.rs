@@ -23,12 +23,14 @@ const MIN_NOTABLE_SHARE: f64 = 0.1;
 /// under the wrong one.
 const MIN_NAMED_SHARE: f64 = 0.02;
 
-/// What a message between servers was for. The three after `New` are *redundant*: the receiver
-/// already had all their values.
+/// What a message between servers was for. The four after `New` are *redundant*: all their values
+/// had reached the receiver before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Purpose {
     /// It was the first to bring some value to its receiver.
     New,
+    /// Its receiver had been killed since it got some of its values, and had no journal of ours.
+    Refill,
     /// Its sender had got all its values from its receiver.
     Back,
     /// Its sender had already sent all its values to its receiver.
@@ -48,6 +50,8 @@ struct Cargo {
     values: usize,
     /// How many of them were new to its receiver.
     new: usize,
+    /// How many of them its receiver may have forgotten in a restart.
+    forgotten: usize,
     /// How many of them its sender had got from its receiver.
     returned: usize,
     /// For how many of them its sender already had a successful reply from its receiver.
@@ -148,6 +152,7 @@ impl MessageBreakdown {
     fn describe(&self, purpose: Purpose) -> String {
         match purpose {
             Purpose::New => "delivered a new value".into(),
+            Purpose::Refill => "brought values again to a node that had restarted".into(),
             Purpose::Back => "sent values straight back to their sender".into(),
             Purpose::Repeat if self.is_notable(purpose) => self.describe_repeats(),
             Purpose::Repeat => "repeated an earlier message".into(),
@@ -201,7 +206,12 @@ impl MessageBreakdown {
     /// The `results.json` entry: the summary sentence and the message count for each purpose.
     pub fn to_json(&self) -> Json<'static> {
         let field = |name: &'static str, count: usize| (name.into(), Json::Int(count as i64));
-        let redundant = [Purpose::Back, Purpose::Repeat, Purpose::Detour];
+        let redundant = [
+            Purpose::Refill,
+            Purpose::Back,
+            Purpose::Repeat,
+            Purpose::Detour,
+        ];
         Json::Object(vec![
             ("text".into(), Json::String(self.to_string().into())),
             field("values", self.values),
@@ -234,6 +244,7 @@ fn list_cargoes(values: &Values<'_>) -> Vec<Cargo> {
             let cargo = &mut cargoes[index];
             cargo.values += 1;
             cargo.new += usize::from(first_deliveries.contains(&index));
+            cargo.forgotten += usize::from(spread.may_be_refill(index));
             cargo.returned += usize::from(ways_back.contains(&message.link()));
 
             let first: &mut Option<Mark> = first_replies.entry(message.link()).or_default();
@@ -288,6 +299,8 @@ fn find_purpose(message: &Message<'_>, cargo: Cargo, is_repeat: bool) -> Purpose
         Purpose::Reply
     } else if cargo.values == 0 {
         Purpose::Other
+    } else if cargo.forgotten > 0 {
+        Purpose::Refill
     } else if is_repeat {
         Purpose::Repeat
     } else if cargo.returned == cargo.values {
@@ -370,6 +383,16 @@ mod tests {
 
     const BATCHES: &str = r#"200 n0 n1 {"type":"copy","msg_id":1,"values":[5,6]}
         200 n0 n2 {"type":"copy","values":[5,6]}"#;
+
+    #[test]
+    fn values_for_a_restarted_node_are_no_detour() {
+        let again = r#"500 n2 n1 {"type":"copy","values":[5,6]}"#;
+        describe(&format!("{BATCHES}\n{again}"), 3.0).assert_contains("another route");
+
+        let text = describe(&format!("{BATCHES}\n300 kill 1\n400 start 1\n{again}"), 3.0);
+        text.assert_contains("restarted");
+        text.assert_lacks("another route");
+    }
 
     #[test]
     fn each_message_has_one_purpose() {
