@@ -6,11 +6,17 @@
 ///
 /// If it is not UTF-8, or has a NUL: UTF-16 can be valid UTF-8, with a NUL beside each letter.
 pub fn decode(bytes: &[u8]) -> Result<String, String> {
-    match str::from_utf8(bytes) {
-        Ok(text) if !text.contains('\0') => {
-            let text = text.trim_start_matches('\u{feff}');
-            Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
-        }
-        _ => Err("it is not UTF-8 text; save the file as UTF-8".into()),
+    let text = str::from_utf8(bytes).map_err(|error| reject(&bytes[..error.valid_up_to()]))?;
+    if let Some((before, _)) = text.split_once('\0') {
+        return Err(reject(before.as_bytes()));
     }
+
+    let text = text.trim_start_matches('\u{feff}');
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+}
+
+/// The error for a file that is text only as far as `valid`.
+fn reject(valid: &[u8]) -> String {
+    let line = valid.split(|&byte| byte == b'\n').count();
+    format!("line {line} is not UTF-8; save the file as UTF-8")
 }
