@@ -226,7 +226,7 @@ fn the_python_star_agrees_with_the_rust_star() {
     // A restarted leaf gets an old ack before it has sent its first value.
     let mut script = Script::new("n1");
     script.broadcast("7", None);
-    let old_ack = r#"{"type":"delta","offset":0,"values":[],"ack":1}"#;
+    let old_ack = r#"{"type":"delta","offset":0,"values":[],"ack":1,"incarnation":5,"yours":6}"#;
     let input = &mut script.input;
     writeln!(input, r#"{{"src":"n0","dest":"n1","body":{old_ack}}}"#).unwrap();
     for node in [STAR, PYTHON] {

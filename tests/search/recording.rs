@@ -12,7 +12,7 @@ pub type Line = Json<'static>;
 /// What a command printed and recorded. Times are in microseconds.
 pub struct Recording {
     status: Option<i32>,
-    screen: String,
+    pub screen: String,
     pub results: Line,
     history: Vec<Line>,
     messages: Vec<Line>,

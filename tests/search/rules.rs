@@ -25,6 +25,7 @@ pub fn check(dir: &Path, story: &Story) -> Checked {
     check_restarts(story, &run)?;
     check_recovery(story, &run)?;
     check_files(story, &run)?;
+    check_silence(story, &run)?;
     check_verdict(story, &run)?;
     check_claim(story, &run)?;
     if story.node == Node::Star {
@@ -174,6 +175,36 @@ fn check_files(story: &Story, run: &Recording) -> Checked {
     )
 }
 
+fn check_silence(story: &Story, run: &Recording) -> Checked {
+    if !story.expects_silence {
+        return Ok(());
+    }
+
+    let is_node = |it: &Line, end| text(field(it, "message"), end).starts_with('n');
+    let last_send = run
+        .events(&["send"])
+        .filter(|it| is_node(it, "src") && is_node(it, "dest"))
+        .map(|it| int(it, "t"))
+        .max();
+    let limit = (story.last_event_ms() as i64 + 90_000) * 1000;
+    require(
+        !has_chatter(run) || last_send >= Some(limit),
+        "the nodes get 90 s to fall silent",
+    )?;
+
+    let has_row = |words| run.screen.contains(&format!("{words} after "));
+    let is_contradicted = if has_chatter(run) {
+        has_row("silence") || has_row("idle")
+    } else {
+        run.has_passed() && has_row("still active")
+    };
+    require(!is_contradicted, "the last row agrees with the verdict")
+}
+
+fn has_chatter(run: &Recording) -> bool {
+    run.problems().any(|it| it.contains("never fell silent"))
+}
+
 fn check_verdict(story: &Story, run: &Recording) -> Checked {
     let final_reads = find_final_reads(story, run);
     let is_everywhere = |writes: Writes| {
@@ -196,7 +227,7 @@ fn check_verdict(story: &Story, run: &Recording) -> Checked {
     let may_fail_checker =
         !is_everywhere(returned) || story.write != "broadcast" && may_forget(story, run);
     require(
-        run.has_passed() || has_hang(run) || may_fail_checker,
+        run.has_passed() || has_hang(run) || has_chatter(run) || may_fail_checker,
         "a story that meets every condition passes",
     )
 }

@@ -58,6 +58,7 @@ pub struct Story {
     pub write: &'static str,
     pub nodes: usize,
     pub has_journal: bool,
+    pub expects_silence: bool,
     latency_ms: u64,
     /// Each event's time in ms, and its text.
     events: Vec<(u64, String)>,
@@ -81,6 +82,7 @@ impl Story {
             write,
             nodes: random.pick(&[1, 2, 2, 3, 3, 3, 4, 5]),
             has_journal: node == Node::Full && random.chance(80),
+            expects_silence: false,
             latency_ms: random.pick(&[0, 10, 100, 100, 400]),
             events: Vec::new(),
         };
@@ -101,6 +103,10 @@ impl Story {
 
     pub fn has_end(&self) -> bool {
         self.events.last().is_some_and(|(_, text)| text == "end")
+    }
+
+    pub fn last_event_ms(&self) -> u64 {
+        self.events.last().map_or(0, |(at, _)| *at)
     }
 
     /// The same story with a caption before each event.
@@ -134,6 +140,9 @@ impl fmt::Display for Story {
         }
         for (at, text) in &self.events {
             writeln!(f, "{at} {text}")?;
+        }
+        if self.expects_silence {
+            writeln!(f, "expect silence")?;
         }
         writeln!(f, "expect all")
     }
@@ -201,6 +210,8 @@ impl Draft {
         if self.random.chance(15) {
             self.wait();
             self.add("end".into());
+        } else {
+            self.story.expects_silence = self.random.chance(30);
         }
     }
 

@@ -67,6 +67,16 @@ fn a_heartbeat_every_seven_seconds_fails() {
 }
 
 #[test]
+fn deltas_that_the_final_reads_cause_are_no_activity() {
+    let read = "let values = message::list(&self.values);";
+    let send = format!("self.links[0].queue(now, self.values.first().unwrap()); {read}");
+    let dir = compile_edits("sends-on-read", &[(read, &send)], STEPPER);
+
+    let story = "nodes 2\nexpect silence\n0 broadcast n1 11";
+    trace(0, &dir, story, "star").assert_contains("silence after");
+}
+
+#[test]
 fn silence_alone_is_a_test_in_any_workload() {
     let dir = empty_dir("silence-alone");
     for request in ["broadcast n1 11", "send n1 11", "add n1 1", "txn n1 w 1 6"] {
