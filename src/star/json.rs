@@ -217,7 +217,7 @@ impl Display for Json {
         match self {
             Json::Null => write!(out, "null"),
             Json::Bool(value) => write!(out, "{value}"),
-            Json::Number(digits) => write!(out, "{digits}"),
+            Json::Number(digits) => out.write_str(digits),
             Json::String(text) => write_string(out, text),
             Json::Array(items) => {
                 write!(out, "[")?;
