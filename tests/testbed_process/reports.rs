@@ -238,7 +238,7 @@ broadcast: 25 nodes running star, 100 ms latency,
 messages per operation       1.70      30    ok        20    ok
 stable latency, median     304 ms     400 ms ok      1000 ms ok
 stable latency, maximum    390 ms     600 ms ok      2000 ms ok
-bytes per operation           283
+bytes per operation           354
 
 976 broadcasts, 1031 reads, 3412 messages between nodes
 

@@ -56,7 +56,8 @@ const KINDS: &[(&[&str], &str)] = &[
     (
         &["star"],
         "status tick, status input, ring, slow, cell acked, cell sent, cell batch, cell over, \
-         step hello, wire hello, mark, stream unsent, stream owed, stream down, why holding, why lost, why queued, why earlier",
+         step hello, wire hello, mark, stream unsent, stream owed, stream down, why holding, \
+         why lost, why queued, why earlier",
     ),
     (
         &[ANY],
@@ -79,14 +80,14 @@ const RARE_FOR_STAR: &[&str] = &[
     // n1 restarts, and reuses its offsets.
     "nodes 2; 0 broadcast n1 11; 0 broadcast n1 12; 500 kill n1; 600 start n1; 700 broadcast n1 13",
     // A request and a delta wait for the last step.
-    "nodes 2; 0 kill n0; 0 broadcast n1 12; 50 broadcast n0 11; 1000 start n0",
+    "nodes 3; 0 kill n0; 0 broadcast n1 12; 50 broadcast n0 11; 4000 start n0",
     // The ack delay causes a retransmission.
     "nodes 2; latency 400; 0 broadcast n1 11",
     "nodes 3; latency 400; 0 broadcast n2 11; 9000 lose n0 n1 either",
     // The hub restarts, and reuses its offsets.
     "nodes 2; 0 broadcast n0 11; 0 broadcast n0 12; 900 kill n0; 900 start n0; 950 broadcast n0 13",
-    // A value is sent twice.
-    "nodes 2; 0 broadcast n1 11; 1000 broadcast n1 11",
+    // A value is sent twice, while another leaf is down.
+    "nodes 3; latency 400; 0 kill n2; 0 broadcast n1 11; 1000 broadcast n1 11; 3000 start n2",
     // A reply is recorded after the next request, and a delta arrives at the end.
     "nodes 2; 0 read n1; 0 broadcast n1 11; 100 end",
     // A delta is recorded after its sender's death.
