@@ -262,11 +262,13 @@ fn partition_keeps_the_rows_that_scripts_read() {
         let args = format!("partition --virtual --bin {node}");
         let stdout = run(0, "nothing-lost", &args).stdout;
         stdout.assert_contains_all(&[
-            &format!("\nmessages per operation       {messages}\n"),
-            &format!("\nstable latency, median     {median} ms\n"),
-            &format!("\nstable latency, maximum   {maximum} ms\n"),
-            "\nPASS: no values lost; all 976 reached all 25 nodes despite 5 partitions\n",
+            format!("\nmessages per operation       {messages}\n"),
+            format!("\nstable latency, median     {median} ms\n"),
+            format!("\nstable latency, maximum   {maximum} ms\n"),
         ]);
+        stdout.assert_contains(
+            "\nPASS: no values lost; all 976 reached all 25 nodes despite 5 partitions\n",
+        );
 
         let (_, row) = stdout.split_once("\nmessages retransmitted").unwrap();
         let count = row.split_whitespace().next().unwrap();

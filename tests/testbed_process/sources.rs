@@ -163,8 +163,8 @@ fn a_star_has_the_same_rules_installed_and_as_a_source() {
         // Maelstrom's rules would allow the requests that time out during a pause.
         let pauses = "--virtual --nemesis pause --nemesis-interval 6 --time-limit 30 --rate 3";
         let results = run(place, pauses);
-        results.assert_contains_all(&[&format!("{program}\","), r#""valid":false"#]);
-        results.assert_contains_all(&[r#""lost":[]"#, r#""stricter":[]"#]);
+        results.assert_contains(&format!("{program}\","));
+        results.assert_contains_all(&[r#""valid":false"#, r#""lost":[]"#, r#""stricter":[]"#]);
 
         // With quirks, requests would queue behind the first delta, and time out.
         let results = run(place, "--latency 60000 --time-limit 1 --quiet 0");
