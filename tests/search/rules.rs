@@ -267,10 +267,12 @@ fn may_forget(story: &Story, run: &Recording) -> bool {
 fn find_held(run: &Recording) -> Writes {
     let mut held: BTreeMap<String, Writes> = BTreeMap::new();
     let (mut deltas, mut requests) = (BTreeMap::new(), BTreeMap::new());
-    for line in run.events(&["send", "recv", "kill"]) {
+    let mut kills = BTreeMap::new();
+    for (index, line) in run.events(&["send", "recv", "kill"]).enumerate() {
         if text(line, "event") == "kill" {
             for node in list(line, "nodes") {
                 held.remove(&format!("n{node}"));
+                kills.insert(format!("n{node}"), (index, int(line, "t")));
             }
         } else if text(line, "event") == "send" {
             let message = field(line, "message");
@@ -279,11 +281,15 @@ fn find_held(run: &Recording) -> Writes {
             match text(body, "type") {
                 "delta" => _ = deltas.insert(int(line, "id"), (dest, list(body, "values"))),
                 "broadcast" => {
-                    _ = requests.insert((src, int(body, "msg_id")), int(body, "message"))
+                    requests.insert((src, int(body, "msg_id")), (index, int(body, "message")));
                 }
                 "broadcast_ok" => {
-                    *held.entry(src.into()).or_default() |=
-                        requests[&(dest, int(body, "in_reply_to"))];
+                    // A node's last reply can be recorded just after its death.
+                    let (asked, value) = requests[&(dest, int(body, "in_reply_to"))];
+                    let is_after_death = |&(killed, at)| asked < killed && at == int(line, "t");
+                    if !kills.get(src).is_some_and(is_after_death) {
+                        *held.entry(src.into()).or_default() |= value;
+                    }
                 }
                 _ => {}
             }

@@ -22,8 +22,10 @@ const MIN_TIMES: usize = 3;
 /// How many cases the checks tell apart.
 pub const CASES: usize = 22;
 
-/// A scene that random stories rarely have.
+/// Scenes that random stories rarely have.
 const CUT_DURING_BATCH: &str = "nodes 3\nwarm\n0 broadcast n0 11\n20 cut n0\n40 heal\n";
+const DUPLICATE_AFTER_RESTART: &str = "nodes 2\njournal\n0 duplicate n1 n0 after 1500\n\
+    0 broadcast n1 11\n500 kill n0\n600 start n0\n";
 
 /// Checks both pictures for these seeds, and returns the cases that came up often enough.
 pub fn search(name: &str, seeds: Range<u64>) -> Vec<&'static str> {
@@ -32,6 +34,10 @@ pub fn search(name: &str, seeds: Range<u64>) -> Vec<&'static str> {
     for node in [Node::Star, Node::Full] {
         check_story(&dir, CUT_DURING_BATCH, node, 0, &mut cases);
     }
+    for seed in 0..MIN_TIMES as u64 {
+        check_story(&dir, DUPLICATE_AFTER_RESTART, Node::Full, seed, &mut cases);
+    }
+
     for seed in seeds {
         println!(
             "SEEDS={seed}-{} ./run.sh test-long false_pictures",
