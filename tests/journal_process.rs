@@ -336,7 +336,7 @@ fn a_format_1_journal_is_read_and_upgraded() {
     let (values, warning) = dir.repair_journal(&[format_1, "14c2"].concat().into_bytes());
     assert_eq!(values, [3, 5, 8]);
     warning.assert_contains("line 4: it does not end in a newline");
-    dir.journal_text().assert_contains("{\"journal\":7,");
+    dir.journal_text().assert_contains("{\"journal\":8,");
     let reason = dir.reject_journal(format_1.replace("17", "18").as_bytes());
     reason.assert_contains("line 2: its checksum does not match.");
 }

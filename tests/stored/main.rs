@@ -11,7 +11,7 @@ mod text;
 use processes::*;
 use text::Text;
 
-/// Each journal is that of a single node, which got one write for each of these numbers, in order.
+/// Each journal is that of a single node. Most got one write for each of these numbers, in order.
 const WRITES: std::ops::Range<i64> = 2..300;
 
 /// Asserts that a node with this journal replies to `request` with the field `expected`. It asks
@@ -96,6 +96,38 @@ fn format_7_has_every_element_of_any_type() {
     let integers = WRITES.map(|number| number.to_string());
     let elements = json_array(integers.chain([scalars.into(), others.into()]));
     check_journal(7, "g-set", READ, &format!(r#""value":{elements}"#));
+}
+
+/// Two equal keys, which got the values 1 and 2 in this order.
+const EQUAL_KEYS: [&str; 2] = [r#"{"b":2,"a":1}"#, r#"{"a":1,"b":2}"#];
+
+/// Checks the `lin-kv` journal that got [`EQUAL_KEYS`], then `1e0` for the key `1e3`, and then a
+/// `cas` of that key from `1.0` to 9.
+#[track_caller]
+fn check_spellings(format: u32, values: [&str; 3]) {
+    let [one, two] = EQUAL_KEYS;
+    for (key, value) in [one, two, "1000.0"].into_iter().zip(values) {
+        let read = format!(r#"{READ},"key":{key}"#);
+        check_journal(format, "lin-kv", &read, &format!(r#""value":{value}"#));
+    }
+}
+
+/// As written by commit 1202e891.
+#[test]
+fn format_7_keeps_equal_keys_apart_and_a_rejected_cas_rejected() {
+    check_spellings(7, ["1", "2", "1e0"]);
+
+    let [one, two] = EQUAL_KEYS;
+    let txn = |first, second| format!(r#""txn":[["r",{one},{first}],["r",{two},{second}]]"#);
+    let read = format!(r#""type":"txn",{}"#, txn("null", "null"));
+    check_journal(7, "txn-rw-register", &read, &txn("1", "2"));
+    check_journal(7, "txn-list-append", &read, &txn("[1]", "[2]"));
+}
+
+/// As written by commit COMMIT8.
+#[test]
+fn format_8_has_one_key_for_all_its_spellings() {
+    check_spellings(8, ["2", "2", "9"]);
 }
 
 /// Traces a value in the recording that `commit` wrote.

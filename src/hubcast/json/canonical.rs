@@ -1,7 +1,7 @@
 //! One spelling for each JSON value, so that values can be compared as text.
 //!
 //! Maelstrom parses and re-encodes every message: `1e3` arrives as `1000.0`, and an object's
-//! members may arrive in another order. A set must not take those for two values.
+//! members may arrive in another order. No workload may take those for two values.
 
 use std::collections::BTreeMap;
 

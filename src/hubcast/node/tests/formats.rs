@@ -24,7 +24,10 @@ const KINDS: &[(Check, &str)] = &[
     (item::<Sums>, "[3,17,40,2]"),
     (
         item::<Committed>,
-        r#"[7,3,17,[["k",null],[1,2],[{"k":[3]},1.0]]]"#,
+        r#"
+        [7,3,17,[["k",null],[1,2]]]
+        [7,3,17,"[[1,2],[{\"k\":[3]},1.0]]"]
+        "#,
     ),
     (digest::<()>, "null"),
     (digest::<Ranges>, "[]\n[[0,812],[815,900]]"),
@@ -107,12 +110,14 @@ const KINDS: &[(Check, &str)] = &[
         {"origin":[3,17,0],"first":0,"command":{"type":"write","key":[7],"value":1}}
         {"origin":[3,17,1],"first":0,"command":{"type":"write","key":[7],"value":"long"}}
         {"origin":[3,17,3],"first":1,"command":{"type":"read","key":"a"}}
+        {"origin":[3,17,4],"first":1,"command":"{\"type\":\"write\",\"key\":1e3,\"value\":1}","as_text":true}
+        {"origin":[3,17,5],"first":1,"command":"{\"type\":\"write\",\"key\":2e3,\"value\":1}"}
         "#,
     ),
     (
         state_after::<State<Lists>>,
         r#"
-        {"origin":[3,17,0],"first":0,"command":{"txn":[["append",1,"a,b"],["append",{"k":[]},null]]}}
+        {"origin":[3,17,0],"first":0,"command":"{\"txn\":[[\"append\",1,\"a,b\"],[\"append\",{\"k\":[]},null]]}"}
         {"origin":[3,17,1],"first":0,"command":{"txn":[["append",1,[2]]]}}
         "#,
     ),

@@ -146,6 +146,7 @@ fn command(number: u64, first_waiting: u64, body: &str) -> Command<lin_kv::Comma
     Command {
         origin: crate::ordered::Origin::new(3, 17, number),
         first_waiting,
+        equality: Equality::Value,
         command: Item::read(&json).unwrap_or_else(|| panic!("{body} should be a command")),
     }
 }
@@ -272,7 +273,7 @@ fn a_full_store_rejects_only_new_keys_and_names_its_limit() {
     let mut execute = |key: usize, length: usize| {
         let command = command(0, 0, &sized_write(key, length)).command;
         let mut result = Ok(());
-        Verbatim::from_object(|reply| result = registers.execute(&command, reply));
+        Verbatim::from_object(|reply| result = registers.execute(&command, Equality::Value, reply));
         result
     };
     let mut keys = 0..;

@@ -1,11 +1,13 @@
-//! JSON values that take the place of some of a set's integers.
+//! JSON values that take the place of some of a workload's integers.
 //!
 //! The plan and the checkers know each value by its integer. The clients send its substitute, and
 //! translate what they read back, so a value that a node has changed in any way counts as lost.
+//! In the workloads with keys, a substitute is spelled differently from one request to the next.
 
 use std::collections::BTreeMap;
 
 use hubcast::json::Json;
+use hubcast::workload::Name;
 
 use super::Plan;
 use super::draw::pick;
@@ -30,6 +32,39 @@ const MAX_STRING: usize = (1 << 20) - 32;
 pub struct Substitutes {
     texts: BTreeMap<i64, String>,
     integers: BTreeMap<String, i64>,
+    /// Whether odd keys and values become objects with several spellings.
+    has_spellings: bool,
+}
+
+/// The member of such an object that holds its integer.
+const INTEGER: &str = "integer";
+
+/// Replaces each odd integer in `json` with an object. The `request`'s number picks its spelling.
+fn spell<'a>(json: &Json<'a>, request: i64) -> Json<'a> {
+    match json {
+        Json::Int(integer) if integer % 2 == 1 => {
+            let float = ["1000.0", "1e3", "10.00E2"][request as usize % 3];
+            let mut members = vec![
+                ("float".into(), Json::Number(float.into())),
+                (INTEGER.into(), json.clone()),
+            ];
+            members.rotate_left(request as usize % 2);
+            Json::Object(members)
+        }
+        Json::Array(elements) => {
+            Json::Array(elements.iter().map(|it| spell(it, request)).collect())
+        }
+        _ => json.clone(),
+    }
+}
+
+/// The inverse of [`spell`].
+fn unspell(json: &mut Json<'_>) {
+    if let Some(integer) = json.get(INTEGER) {
+        *json = integer.clone();
+    } else if let Json::Array(elements) = json {
+        elements.iter_mut().for_each(unspell);
+    }
 }
 
 impl Substitutes {
@@ -48,10 +83,24 @@ impl Substitutes {
         self.integers.get(text).copied()
     }
 
-    /// Returns a reply's body with the integers back in its list of values.
+    /// Appends the `value` of the field `name` in the request with this number, or its substitute.
+    pub fn write_field(&self, request: i64, name: &str, value: &Json<'_>, out: &mut Vec<u8>) {
+        if self.has_spellings && ["key", "value", "from", "to", "txn"].contains(&name) {
+            return spell(value, request).encode(out);
+        }
+        match value.as_int().and_then(|integer| self.text(integer)) {
+            Some(text) => out.extend_from_slice(text.as_bytes()),
+            None => value.encode(out),
+        }
+    }
+
+    /// Returns a reply's body with the integers back in place of their substitutes.
     pub fn translate<'a>(&self, body: &Json<'a>) -> Json<'a> {
         let mut members = body.as_object().unwrap_or_default().to_vec();
         for (_, member) in &mut members {
+            if self.has_spellings {
+                unspell(member);
+            }
             let Json::Array(values) = member else {
                 continue;
             };
@@ -74,8 +123,17 @@ impl Substitutes {
 }
 
 impl Plan {
+    /// Whether the wall clock decides between two values of a key, and all clocks are right.
+    pub fn is_later_write_sure_to_win(&self) -> bool {
+        self.config.workload == Name::Txn && !self.has_clocks_set_back()
+    }
+
     /// Mixes other JSON values into most plans for a set, and a few large ones into some of those.
+    /// Varies the spellings in a third of the plans that compare keys.
     pub(super) fn draw_substitutes(&mut self, rng: &mut Rng) {
+        if self.traits().has_registers || self.traits().is_service {
+            self.substitutes.has_spellings = rng.below(3) == 0;
+        }
         if !self.entry().is_set || self.requests.is_empty() || !rng.chance(0.8) {
             return;
         }

@@ -90,11 +90,54 @@ struct Request {
     first_reply: Option<Json<'static>>,
 }
 
+/// How far the nodes' clocks may differ. Each simulated restart adds 0.1 ms.
+const MAX_CLOCK_SKEW: Duration = Duration::from_millis(20);
+
+/// Checks that each register ends with its latest write, across partitions and restarts. The
+/// workload's checker cannot ask that of other designs.
+#[derive(Debug, Default)]
+struct WriteOrder {
+    /// When each key and value was acknowledged.
+    acknowledged: BTreeMap<(i64, i64), Instant>,
+    /// When the latest acknowledged write to each key began.
+    latest: BTreeMap<i64, Instant>,
+    problem: Option<String>,
+}
+
+impl WriteOrder {
+    fn handle_ok(&mut self, operation: &Operation, reply: &Json<'_>) {
+        let steps = reply.get("txn").and_then(Json::as_array);
+        for step in steps.unwrap_or_default() {
+            let Some([Json::String(kind), Json::Int(key), Json::Int(value)]) = step.as_array()
+            else {
+                continue;
+            };
+
+            if kind == "w" {
+                self.acknowledged
+                    .insert((*key, *value), operation.ended.time);
+                let latest = self.latest.entry(*key).or_default();
+                *latest = operation.begun.time.max(*latest);
+            } else if operation.is_final
+                && let Some(&written) = self.acknowledged.get(&(*key, *value))
+                && self.latest[key] - written > MAX_CLOCK_SKEW
+            {
+                self.problem = Some(format!(
+                    "key {key} ends as {value}, written at {written} s, despite a write at {} s",
+                    self.latest[key]
+                ));
+            }
+        }
+    }
+}
+
 /// All clients, and the workload's checker.
 #[derive(Debug)]
 pub struct Clients {
     load: Box<dyn Load>,
     substitutes: Substitutes,
+    /// `None` if a later write need not win.
+    write_order: Option<WriteOrder>,
     groups: Vec<Group>,
     /// The requests in flight, by `msg_id`.
     waiting: BTreeMap<i64, Request>,
@@ -144,6 +187,7 @@ impl Clients {
         Clients {
             load: options.create_load(),
             substitutes: plan.substitutes.clone(),
+            write_order: plan.is_later_write_sure_to_win().then(WriteOrder::default),
             groups: (0..plan.nodes)
                 .map(|node| Group::new(node, plan.nodes))
                 .collect(),
@@ -329,10 +373,8 @@ impl Clients {
         cluster::line(&format!("c{client}"), &node, |body| {
             cluster::write_request(body, request.kind.name(), self.requests, |body| {
                 for (name, value) in &request.fields {
-                    match value.as_int().and_then(|int| self.substitutes.text(int)) {
-                        Some(text) => body.field(name).extend_from_slice(text.as_bytes()),
-                        None => body.value(name, value),
-                    }
+                    self.substitutes
+                        .write_field(self.requests, name, value, body.field(name));
                 }
             });
         })
@@ -394,8 +436,12 @@ impl Clients {
         // An operation's result is the reply to its first request.
         operation.ended = self.create_mark(now);
         let result = request.first_reply.as_ref().unwrap_or(reply);
+        let result = self.substitutes.translate(result);
+        if let Some(order) = &mut self.write_order {
+            order.handle_ok(&operation, &result);
+        }
         self.load
-            .handle_ok(&operation, &self.substitutes.translate(result))
+            .handle_ok(&operation, &result)
             .map_err(Violation::InvalidReply)?;
         self.end(operation.client);
         Ok(None)
@@ -511,6 +557,11 @@ impl Clients {
             .select(Rule::STRICT)
             .into_iter()
             .chain(verdict.undecided)
+            .chain(
+                self.write_order
+                    .iter()
+                    .flat_map(|order| order.problem.clone()),
+            )
             .take(MAX_PROBLEMS)
             .collect();
         if problems.is_empty() {

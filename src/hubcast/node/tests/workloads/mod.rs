@@ -7,6 +7,7 @@ mod ids;
 mod limits;
 mod log;
 mod rejected_requests;
+mod spellings;
 mod transactions;
 
 use super::network::{Network, config, ms};

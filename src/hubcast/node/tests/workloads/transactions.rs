@@ -79,6 +79,54 @@ fn the_highest_node_id_wins_among_concurrent_writes() {
     reply.assert_contains("later");
 }
 
+/// Starts two nodes that agree on the value 3, after three writes, and then cuts them off.
+fn start_apart() -> Network {
+    let mut cluster = start_with_clock(Name::Txn, 2);
+    for value in 1..=3 {
+        cluster.ask(1, &txn(&format!(r#"["w",1,{value}]"#)));
+    }
+    cluster.run(ms(2000));
+    cluster.isolate(1);
+    cluster
+}
+
+/// Heals the network, and checks the value that the nodes agree on.
+#[track_caller]
+fn assert_winner(mut cluster: Network, value: u8) {
+    cluster.cuts.clear();
+    cluster.run(ms(20_000));
+    cluster.assert_all_reply(&txn(r#"["r",1,null]"#), &format!(r#"["r",1,{value}]"#));
+}
+
+#[test]
+fn a_write_after_a_restart_beats_the_forgotten_ones() {
+    let mut cluster = start_apart();
+    cluster.restart_with_epoch(1, CLOCK + 1);
+    cluster.ask(1, &txn(r#"["w",1,4]"#));
+    assert_winner(cluster, 4);
+}
+
+#[test]
+fn a_write_after_a_restart_loses_to_a_later_one_elsewhere() {
+    let mut cluster = start_apart();
+    cluster.restart_with_epoch(1, CLOCK + 1);
+    cluster.ask(1, &txn(r#"["w",1,4]"#));
+    cluster.run(ms(1));
+    cluster.ask(0, &txn(r#"["w",1,5]"#));
+    assert_winner(cluster, 5);
+}
+
+#[test]
+fn a_node_with_a_slow_clock_overwrites_what_it_has_seen() {
+    let mut cluster = start_apart();
+    cluster.cuts.clear();
+    cluster.restart_with_epoch(1, EARLIER_CLOCK);
+    cluster.run(ms(5000));
+    let reply = cluster.ask(1, &txn(r#"["r",1,null],["w",1,4]"#));
+    reply.assert_contains(r#"["r",1,3]"#);
+    assert_winner(cluster, 4);
+}
+
 #[test]
 fn a_transaction_with_an_oversized_reply_writes_nothing() {
     let mut cluster = start(Name::Txn, 1);
