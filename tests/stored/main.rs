@@ -124,7 +124,7 @@ fn format_7_keeps_equal_keys_apart_and_a_rejected_cas_rejected() {
     check_journal(7, "txn-list-append", &read, &txn("[1]", "[2]"));
 }
 
-/// As written by commit COMMIT8.
+/// As written by commit 1ccab4fa.
 #[test]
 fn format_8_has_one_key_for_all_its_spellings() {
     check_spellings(8, ["2", "2", "9"]);
