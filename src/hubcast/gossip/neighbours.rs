@@ -331,6 +331,13 @@ impl<I: Item> Neighbours<I> {
         0..self.in_tree
     }
 
+    /// The indices of the children that are hubs. Only the root has any, and they come first.
+    pub(super) fn child_hub_indices(&self) -> Range<usize> {
+        let is_root = self.parent().is_none();
+        let is_child_hub = |n: &Neighbour<I>| is_root && n.position < self.hubs;
+        0..self.tree().partition_point(is_child_hub)
+    }
+
     pub(super) fn backup_indices(&self) -> Range<usize> {
         self.in_tree..self.list.len()
     }

@@ -12,6 +12,10 @@
 //! 3. A guard that gets no such ack pings the hub. If the hub does not reply, the guard searches
 //!    for a [backup hub](super::backup_hub), and digests reveal who is missing what.
 //!
+//! A hub that has just started cannot know whether it has restarted, and has lost items that a
+//! neighbour still holds. So a neighbour is also unsettled until the hub has heard from it, and
+//! whoever gets the hub's digest in that time watches too.
+//!
 //! A node that watches a tree neighbour asks for guards of its own, so two deaths in a row are
 //! noticed.
 
@@ -31,7 +35,7 @@ const MAX_GUARDS: usize = 3;
 /// Which neighbours watch this node, and why.
 #[derive(Clone, Debug)]
 pub(super) struct Watch {
-    /// The neighbours that may be missing an item.
+    /// The neighbours that may be missing an item, or hold one that this node is missing.
     unsettled: BTreeSet<usize>,
     /// The neighbours asked to watch this node while any other neighbour is unsettled.
     guards: BTreeSet<usize>,
@@ -40,10 +44,10 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    /// The initial state: every neighbour is settled, and nobody is watching.
+    /// The initial state: no neighbour has been heard from, and nobody is watching.
     pub(super) fn new(neighbours: &Neighbours<impl Item>) -> Watch {
         Watch {
-            unsettled: BTreeSet::new(),
+            unsettled: neighbours.tree_indices().collect(),
             guards: choose_guards(neighbours),
             watching: BTreeSet::new(),
         }
@@ -55,8 +59,8 @@ impl Watch {
     }
 
     /// Decides whether an outgoing segment asks the neighbour to watch, and records the decision.
-    pub(super) fn ask(&mut self, index: usize, is_standalone_ack: bool) -> bool {
-        let is_asked = self.needs_watch(index, is_standalone_ack);
+    pub(super) fn ask(&mut self, index: usize, is_promise: bool) -> bool {
+        let is_asked = self.needs_watch(index, is_promise);
         if is_asked {
             self.watching.insert(index);
         } else {
@@ -68,12 +72,12 @@ impl Watch {
     /// Whether the next segment to a neighbour asks it to watch this node, because another
     /// neighbour is unsettled.
     ///
-    /// This applies to the guards, to neighbours already watching, and to a neighbour whose items
-    /// get a standalone ack: it is handing over responsibility for them, and may be the only other
-    /// node that knows they exist.
-    fn needs_watch(&self, index: usize, is_standalone_ack: bool) -> bool {
+    /// This applies to the guards, to neighbours already watching, and to a neighbour for which the
+    /// segment `is_promise`. A standalone ack promises to pass its items on, and it may be the only
+    /// other node that knows they exist. A digest promises that it has nothing more to catch up on.
+    fn needs_watch(&self, index: usize, is_promise: bool) -> bool {
         let watches = self.watching.contains(&index) || self.guards.contains(&index);
-        (watches || is_standalone_ack) && self.unsettled.iter().any(|other| *other != index)
+        (watches || is_promise) && self.unsettled.iter().any(|other| *other != index)
     }
 
     /// Determines which neighbours are unsettled, and tells the others whether to watch. Runs at
@@ -129,13 +133,13 @@ impl Watch {
     ) {
         // A healthy neighbour settles soon, so only a suspect is worth an ack to start a watch.
         let is_stalled = !self.unsettled.is_disjoint(suspects.indices());
-        let is_standalone_ack = false;
+        let is_promise = false;
 
         for &index in self.guards.union(&self.watching) {
             let needs_update = if self.watching.contains(&index) {
-                !self.needs_watch(index, is_standalone_ack)
+                !self.needs_watch(index, is_promise)
             } else {
-                is_stalled && self.needs_watch(index, is_standalone_ack)
+                is_stalled && self.needs_watch(index, is_promise)
             };
             if needs_update {
                 neighbours.touch(index).link.ack_soon(now);
@@ -144,7 +148,7 @@ impl Watch {
     }
 }
 
-/// Whether a neighbour still depends on this node, so that this node's death must be noticed.
+/// Whether items may still have to cross a link, so that this node's death must be noticed.
 fn is_unsettled(neighbours: &Neighbours<impl Item>, index: usize) -> bool {
     let neighbour = &neighbours[index];
     if !neighbour.kind.is_open() {
@@ -157,6 +161,11 @@ fn is_unsettled(neighbours: &Neighbours<impl Item>, index: usize) -> bool {
     let is_parent_of_hub = neighbours.is_in_tree(index) && neighbours.children() > 0;
     if neighbour.is_parent && neighbour.link.is_suspect() && !is_parent_of_hub {
         return false;
+    }
+
+    // The neighbour may hold items that an earlier incarnation of this node has lost.
+    if neighbours.is_in_tree(index) && !neighbour.link.has_contact() {
+        return true;
     }
 
     // If this node is watching the neighbour, it may be the only one to do so. Were both to die,

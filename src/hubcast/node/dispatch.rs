@@ -154,6 +154,9 @@ impl<W: Workload> Running<W> {
 
         let items = effects.into_created();
         self.spread(now, items);
+        if matches!(kind, "read" | "txn" | "poll") {
+            self.gossip.handle_read(now);
+        }
         Ok(())
     }
 }

@@ -12,6 +12,7 @@
 //! | a delta is overdue (`pulse.rs`) | a hub that dies under load |
 //! | items were acknowledged, but no flush followed | a hub that dies with this node's items |
 //! | another node is [searching](super::search) | a fault that an idle node would not notice |
+//! | a client reads after a long silence | a hub that dies together with all who watch it |
 //! | a hub that asked to be [watched](super::watch) falls silent | a hub that dies with a third node's items |
 //!
 //! The last timer is the link's own, since a hub may also have to watch the nodes below it.
@@ -54,6 +55,10 @@ const BRIEF_OUTAGE: Duration = Duration::from_millis(1500);
 
 /// How long overdue deltas are ignored after a wasted failover.
 const FLAP_PAUSE: Duration = Duration::from_secs(20);
+
+/// A read makes a node ping a hub that has been silent for this long. It is twice the lull before
+/// Maelstrom's final reads, so that those cost no messages.
+const LONG_SILENCE: Duration = Duration::from_secs(20);
 
 /// A reason, given by another node, to check on the node above.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -184,7 +189,20 @@ impl Detector {
         }
     }
 
-    /// Pings the node above for another node's sake.
+    /// Pings the node above and the hubs below, if they have been silent for long.
+    pub(super) fn ping_silent_hubs(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
+        let hubs_below = neighbours.child_hub_indices();
+        for index in self.above.into_iter().chain(hubs_below) {
+            // A greeting or a delta that is still to be sent checks the link anyway.
+            let neighbour = &neighbours[index];
+            let has_nothing_to_send = neighbour.link.has_contact() && neighbour.link.unacked() == 0;
+            if has_nothing_to_send && neighbour.is_idle_for(LONG_SILENCE, now) {
+                neighbours.touch(index).link.ping_routinely(now);
+            }
+        }
+    }
+
+    /// Pings the node above for another node's sake. The root pings the other hubs instead.
     pub(super) fn handle_doubt(
         &mut self,
         now: Instant,
@@ -192,7 +210,7 @@ impl Detector {
         neighbours: &mut Neighbours<impl Item>,
     ) {
         let Some(above) = self.above else {
-            return;
+            return self.ping_silent_hubs(now, neighbours);
         };
 
         // An urgent ping gives up after one round trip, while a routine one is patient. A routine

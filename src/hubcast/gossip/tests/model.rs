@@ -4,7 +4,7 @@
 //!
 //! The search explores every history within the [`Bounds`], using real nodes in virtual time. Any
 //! message may be dropped, and a node may die before any of its turns. Exactly when it dies between
-//! two turns makes no difference. A history may begin with a restart that leaves a node empty.
+//! two turns makes no difference. A history may begin with restarts that leave nodes empty.
 //!
 //! A history ends when all live nodes hold the same items, because no fault can change that. If
 //! this takes longer than [`LIMIT`] after the last fault, the invariant is violated. The panic then
@@ -39,8 +39,8 @@ struct Bounds {
     slope: i64,
     /// Whether the links were measured before the first request.
     is_warm: bool,
-    /// The node that restarts without a journal, just before the first request.
-    restarted: Option<usize>,
+    /// The nodes that restart without a journal, just before the first request.
+    restarted: &'static [usize],
     requests: &'static [Request],
     /// The number of messages that the network may drop.
     losses: usize,
@@ -155,7 +155,7 @@ impl Search {
         let restart = self
             .bounds
             .restarted
-            .into_iter()
+            .iter()
             .flat_map(|node| ["kill", "start"].map(|verb| (0, format!("{verb} n{node}"))));
         // List a drop before the request that triggers the dropped message.
         let mut steps: Vec<(u64, String)> = restart.chain(faults).chain(requests).collect();
@@ -182,7 +182,7 @@ fn check_all(bounds: Bounds) {
         GossipCluster::new
     };
     let mut cluster = create(bounds.nodes, bounds.hubs, bounds.slope);
-    if let Some(node) = bounds.restarted {
+    for &node in bounds.restarted {
         cluster.restart(node);
     }
 
@@ -216,7 +216,7 @@ fn live_nodes_converge_despite_two_drops_and_a_dead_hub() {
                 hubs,
                 slope: 0,
                 is_warm,
-                restarted: None,
+                restarted: &[],
                 requests,
                 losses,
                 deaths: 1,
@@ -251,7 +251,7 @@ fn live_nodes_converge_despite_drops_and_deaths() {
                     hubs,
                     slope,
                     is_warm,
-                    restarted: None,
+                    restarted: &[],
                     requests,
                     losses,
                     deaths,
@@ -268,14 +268,14 @@ fn a_restarted_node_catches_up_despite_drops_and_a_death() {
     // Without a request, the restarted node greets its neighbours after a second.
     let around_greetings: [&[Request]; 2] = [&[], &[(1150, 1)]];
     for (nodes, hubs, losses) in [(3, 1, 2), (4, 1, 2), (6, 2, 1)] {
-        for restarted in 0..=hubs {
+        for restarted in [&[0][..], &[1], &[2], &[0, 1], &[0, 2]] {
             for requests in REQUESTS.into_iter().chain(around_greetings) {
                 check_all(Bounds {
                     nodes,
                     hubs,
                     slope: 0,
                     is_warm: true,
-                    restarted: Some(restarted),
+                    restarted,
                     requests,
                     losses,
                     deaths: 1,

@@ -169,3 +169,55 @@ fn hub_keeps_its_guards_while_its_parent_is_unresponsive() {
     cluster.run(secs(150));
     assert!(cluster.is_settled());
 }
+
+#[test]
+fn empty_leaf_notices_when_its_empty_hub_dies() {
+    // Only the last node keeps its items, and it never hears from the restarted hub.
+    for (nodes, delay) in [3, 7].into_iter().flat_map(|n| [(n, 0), (n, 1100)]) {
+        let mut cluster = GossipCluster::warm(nodes, 1, 0);
+        let leaf = nodes - 2;
+        (1..leaf).for_each(|guard| cluster.kill(guard));
+        cluster.cut(&[(0, nodes - 1)]);
+
+        cluster.restart(0);
+        cluster.run(Duration::from_millis(delay));
+        cluster.restart(leaf);
+        cluster.run(Duration::from_millis(1250));
+        cluster.kill(0);
+
+        cluster.run(secs(60));
+        assert!(cluster.is_settled(), "{nodes} nodes, {delay} ms apart");
+    }
+}
+
+#[test]
+fn a_read_reveals_a_hub_that_died_with_all_its_guards() {
+    // With two hubs, n1 has the odd leaves, and n2 hears of its death only through the root.
+    for (hubs, hub, guards, reader) in [(1, 0, [1, 2, 3], 9), (2, 1, [0, 3, 5], 2)] {
+        let mut cluster = GossipCluster::warm(10, hubs, 0);
+        let unreached = guards.into_iter().chain([9]);
+        cluster.cut(&Vec::from_iter(unreached.map(|node| (hub, node))));
+        cluster.broadcast(hub, 1);
+        cluster.run(secs(1));
+        cluster.kill(hub);
+        cluster.run(secs(60));
+
+        cluster.read(reader);
+        cluster.run(secs(60));
+        assert!(cluster.is_settled(), "with {hubs} hubs");
+    }
+}
+
+#[test]
+fn reads_cost_a_healthy_leaf_one_ping_in_20_s() {
+    let mut cluster = GossipCluster::warm(7, 1, 0);
+    let sent_before = cluster.sent;
+    for _ in 0..60 {
+        (0..7).for_each(|node| cluster.read(node));
+        cluster.run(secs(1));
+    }
+
+    let (leaves, pings) = (6, 3);
+    assert_eq!(cluster.sent - sent_before, leaves * pings * 2);
+    assert_eq!(cluster.next_event(), None);
+}
