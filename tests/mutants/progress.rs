@@ -215,8 +215,8 @@ pub const RACES: &[Patch] = &[
     Patch {
         name: "a new disk takes the founding entry of its predecessor",
         file: "src/hubcast/node/segments.rs",
-        right: "is_for_predecessor && self.cluster().is_none()",
-        wrong: "is_for_predecessor && false",
+        right: "if self.has_unchecked_items(message) {",
+        wrong: "if self.has_unchecked_items(message) && self.cluster().is_some() {",
     },
     Patch {
         name: "a missed probe leaves a timer in the past",

@@ -15,8 +15,6 @@ type Exception = (&'static [&'static str], &'static str);
 
 /// Exceptions for a run of any length.
 const EXCEPTIONS: &[Exception] = &[
-    // As in Maelstrom, an echo can reach a restarted node before `init`, and any error is wrong.
-    (&["-w echo", "kill"], "error 11"),
     // A rare type of request may only ever reach nodes that are down.
     (&["--nemesis"], "timed out while the testbed had killed"),
 ];

@@ -3,12 +3,13 @@
 //! The census polls the voters with this message, to find out which of two IDs the majority holds:
 //!
 //! ```text
-//! {"type":"census","cluster":"5be0c19a77d3","lists":[3],"vote":true,"asks":1250000}
+//! {"type":"census","cluster":"5be0c19a77d3","lists":[3],"vote":true,"asks":1250000,"w":6}
 //! ```
 
 use std::io;
 
 use super::Running;
+use super::options::Options;
 use crate::cluster::{Claim, ClusterId, Inquiry, Member, Verdict};
 use crate::consensus::MAX_VOTERS;
 use crate::event::Event;
@@ -47,7 +48,14 @@ fn read_inquiry(body: Fields<'_>) -> Result<(Inquiry, Claim), String> {
     Ok((inquiry, claim))
 }
 
-fn write_inquiry(out: &mut Vec<u8>, src: &str, dest: &str, inquiry: Inquiry, claim: Claim) {
+fn write_inquiry(
+    out: &mut Vec<u8>,
+    src: &str,
+    dest: &str,
+    inquiry: Inquiry,
+    claim: Claim,
+    options: Options,
+) {
     message::write(out, src, dest, |body| {
         body.word("type", "census");
         body.text("cluster", &claim.id.to_string());
@@ -59,6 +67,7 @@ fn write_inquiry(out: &mut Vec<u8>, src: &str, dest: &str, inquiry: Inquiry, cla
         if let Some(round) = inquiry.replies_to {
             body.count("answers", round.as_micros());
         }
+        options.write(body);
     });
 }
 
@@ -150,7 +159,8 @@ impl<W: Workload> Running<W> {
             .gossip
             .name_of(to)
             .expect("the census should ask only known nodes");
-        write_inquiry(out, &self.id, peer, inquiry, claim);
+        let options = Options::of(&self.core.config);
+        write_inquiry(out, &self.id, peer, inquiry, claim, options);
         true
     }
 

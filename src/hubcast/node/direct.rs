@@ -1,7 +1,7 @@
 //! Direct messages: items sent straight to another node, outside any link.
 //!
 //! ```text
-//! {"type":"direct","values":[{"from":3,"to":1,...}]}
+//! {"type":"direct","values":[{"from":3,"to":1,...}],"w":6}
 //! ```
 //!
 //! These messages are never acknowledged or retransmitted. They carry only
@@ -9,6 +9,7 @@
 
 use super::Running;
 use super::cluster::write_cluster;
+use super::options::Options;
 use crate::item::{Effects, Item};
 use crate::limits::{Limit, Limits};
 use crate::message::{self, Message, Refusal};
@@ -55,6 +56,7 @@ impl<W: Workload> Running<W> {
             body.word("type", "direct");
             body.list("values", &items, Item::write);
             write_cluster(&self.core.workload, body);
+            Options::of(&self.core.config).write(body);
         });
         true
     }

@@ -82,6 +82,11 @@ impl<W: Workload> Node<W> {
                 self.0 = State::Running(Box::new(node));
                 Ok(())
             }
+            // An echo needs no state, and may overtake the `init` of a restarted node.
+            State::BeforeInit(core) if kind == "echo" => {
+                let mut effects = Effects::<()>::new(now, message.dest, &mut core.replies);
+                echo::echo(message, &mut effects)
+            }
             State::BeforeInit(_) => Err(init::refusal_before_init(kind, W::REQUESTS)),
         }
     }
@@ -108,8 +113,18 @@ impl<W: Workload> Node<W> {
 impl<W: Workload> Running<W> {
     /// Passes a message to the handler for its type, `kind`.
     fn execute(&mut self, now: Instant, kind: &str, message: &Message<'_>) -> Result<(), Refusal> {
-        // Data from two clusters must never mix. Only a `census` may cross between them.
-        if matches!(kind, "delta" | "ack" | "sync" | "direct") {
+        let is_from_node = matches!(
+            kind,
+            "delta" | "ack" | "sync" | "direct" | "census" | "options"
+        );
+        if is_from_node && !self.check_options(message)? {
+            return Ok(());
+        }
+
+        // Data from two clusters must never mix. Only a `census` may cross between them. A segment
+        // for an earlier incarnation may come from another workload, so its ID is not adopted.
+        let has_data = matches!(kind, "delta" | "ack" | "sync" | "direct");
+        if has_data && (self.cluster().is_some() || !self.is_for_predecessor(message)) {
             let is_accepted = self.check_cluster(message)?;
             if !is_accepted {
                 return Ok(());
@@ -121,6 +136,7 @@ impl<W: Workload> Running<W> {
             "delta" | "ack" | "sync" => self.handle_segment(now, kind, message)?,
             "direct" => self.handle_direct(now, message)?,
             "census" => self.handle_inquiry(message)?,
+            "options" => {}
 
             // From clients. The first three work with any workload.
             "init" => self.handle_duplicate_init(now, message)?,

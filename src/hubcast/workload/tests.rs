@@ -4,7 +4,6 @@ use super::counter::{GCounter, PnCounter};
 use super::json_set::{JsonBroadcast, JsonGSet, Value};
 use super::log::Log;
 use super::txn::Txn;
-use super::unique_ids::UniqueIds;
 use super::*;
 
 pub use crate::test_random::Random;
@@ -150,11 +149,6 @@ fn sets_merge_by_union() {
 fn counters_merge_by_maximum() {
     check_merging::<GCounter>(&[r#""type":"add","delta":#"#]);
     check_merging::<PnCounter>(&[r#""type":"add","delta":#"#, r#""type":"add","delta":-#"#]);
-}
-
-#[test]
-fn id_reservations_merge_by_latest_time() {
-    check_merging::<UniqueIds>(&[r#""type":"generate""#; 2]);
 }
 
 #[test]

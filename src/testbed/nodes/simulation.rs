@@ -16,7 +16,7 @@ use crate::support::failure::Failure;
 use hubcast::config::Config;
 use hubcast::event::Event;
 
-/// The start of 2021 in Unix microseconds. Unique IDs need a wall clock that is past 2020.
+/// The start of 2021 in Unix microseconds.
 const WALL_CLOCK_AT_ZERO: u64 = 1_609_459_200_000_000;
 
 /// A cluster driven by the engine's event queue.

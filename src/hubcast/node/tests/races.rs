@@ -44,7 +44,7 @@ fn a_voter_without_a_cluster_id_drops_its_predecessors_packets() {
         let ack = format!(r#""type":"ack","epoch":17,"peer":{EPOCH},"offset":0,"ack":0"#);
         let greeting = r#"{"from":0,"to":1,"epoch":17,"number":1,"hello":true}"#;
         let delta = format!(
-            r#""type":"delta","epoch":17,"peer":{peer},"offset":0,"values":[{greeting}],"ack":0"#
+            r#""type":"delta","epoch":17,"peer":{peer},"offset":0,"values":[{greeting}],"ack":0,"w":8"#
         );
 
         // The ack opens the link, so that a reply would not have to wait for a digest.

@@ -31,6 +31,20 @@ const REQUESTS: [(&str, &str); 17] = [
 ];
 
 #[test]
+fn every_workload_replies_to_an_echo_before_init() {
+    for (_, workload) in Name::ALL {
+        let mut node = build_node(network::config(workload));
+        let echo = line("c0", "n3", r#""type":"echo","msg_id":1,"echo":7"#);
+        node.handle_line(ms(0), echo.as_bytes());
+
+        let mut out = Vec::new();
+        while node.poll_transmit(&mut out) {}
+        let ok = line("n3", "c0", r#""type":"echo_ok","in_reply_to":1,"echo":7"#);
+        assert_eq!(String::from_utf8(out).unwrap().trim_end(), ok);
+    }
+}
+
+#[test]
 fn wrong_workload_error_suggests_the_right_option() {
     for (own, workload) in Name::ALL {
         for (request, intended) in REQUESTS {

@@ -450,9 +450,6 @@ impl Plan {
             .collect();
         let drawn = pick(rng, &others);
         self.config.workload = workload.unwrap_or(drawn);
-        if self.traits().needs_journal {
-            self.config.data_dir = Some("memory".into());
-        }
     }
 
     /// Shrinks half of the clusters that use a replicated log. In most of those, every node votes.
@@ -494,16 +491,10 @@ impl Plan {
         self.requests = self.requests.iter().step_by(step).copied().collect();
     }
 
-    /// Whether the nodes have journals and can afford to lose them. Unique IDs could repeat without
-    /// one.
-    fn may_lose_journals(&self) -> bool {
-        self.has_journals() && !self.traits().needs_journal
-    }
-
     /// Makes some restarts set the clock back or lose the journal. The new clock values are random
     /// microsecond counts, so no epoch repeats.
     fn draw_restarts(&mut self, rng: &mut Rng) {
-        let is_loss_possible = self.may_lose_journals();
+        let is_loss_possible = self.has_journals();
         for kill in self.kills_mut() {
             kill.is_journal_lost = is_loss_possible && rng.chance(0.2);
             kill.earlier_epoch = rng.chance(0.5).then(|| 1 + rng.below(FIRST_EPOCH - 1));
@@ -543,7 +534,7 @@ impl Plan {
                 nodes: vec![rng.below(first) as usize],
                 disk_seed: rng.next(),
                 earlier_epoch: rng.chance(0.3).then(|| 1 + rng.below(FIRST_EPOCH - 1)),
-                is_journal_lost: self.may_lose_journals(),
+                is_journal_lost: self.has_journals(),
                 ..Kill::default()
             };
             let pause = draw_ms(rng, 0, 3000);

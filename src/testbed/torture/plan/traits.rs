@@ -7,8 +7,6 @@ use hubcast::workload::Name;
 pub struct Traits {
     /// The nodes have no state, so the test runs this workload only if asked to.
     pub is_stateless: bool,
-    /// A restart without a journal breaks the workload's guarantee.
-    pub needs_journal: bool,
     /// Clients add to a sum.
     pub is_counter: bool,
     /// A write replaces the key's previous value.
@@ -29,9 +27,8 @@ impl Traits {
     pub fn of(workload: Name) -> Traits {
         let mut traits = Traits::default();
         match workload {
-            Name::Broadcast | Name::GSet => {}
+            Name::Broadcast | Name::GSet | Name::UniqueIds => {}
             Name::Echo => traits.is_stateless = true,
-            Name::UniqueIds => traits.needs_journal = true,
             Name::GCounter | Name::PnCounter => traits.is_counter = true,
             Name::Txn => traits.has_registers = true,
             Name::TxnListAppend => traits.is_service = true,

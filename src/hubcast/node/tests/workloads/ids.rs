@@ -1,15 +1,16 @@
 //! The `unique-ids` workload.
 
+use std::collections::BTreeSet;
+
 use super::*;
 use crate::workload::unique_ids::UniqueIds;
 
-/// Requests an ID. IDs are fixed-length strings, because some clients round large numbers.
+/// Requests an ID. IDs are strings, because some clients round large numbers.
 fn generate(cluster: &mut Network, node: usize) -> String {
     let reply = cluster.ask(node, r#""type":"generate""#);
     let json = Json::parse(reply.as_bytes()).unwrap();
     let id = json.get("id").and_then(Json::as_str);
     let id = id.unwrap_or_else(|| panic!("expected a string id in: {reply}"));
-    assert_eq!(id.len(), 16, "wrong length of the id {id:?}");
     id.to_owned()
 }
 
@@ -17,8 +18,7 @@ fn generate(cluster: &mut Network, node: usize) -> String {
 fn ids_generated_in_the_same_millisecond_are_unique() {
     let mut cluster = start(Name::UniqueIds, 3);
     let mut ids = Vec::new();
-    // More than the 4096 that a node can count in a millisecond.
-    for _ in 0..4200 {
+    for _ in 0..300 {
         for node in 0..3 {
             ids.push(generate(&mut cluster, node));
         }
@@ -32,12 +32,30 @@ fn ids_generated_in_the_same_millisecond_are_unique() {
 }
 
 #[test]
+fn ids_do_not_repeat_if_the_clock_and_the_journal_do() {
+    let with_journal = Network::with_journals(Name::UniqueIds, CLOCK, &[&[]]);
+    for mut cluster in [start_with_clock(Name::UniqueIds, 1), with_journal] {
+        let copy = cluster.disks.first().map(|_| cluster.journal(0));
+        let mut ids = BTreeSet::new();
+        for nonce in 1..4 {
+            if let Some(copy) = &copy {
+                cluster.disks[0].file.replace(copy.clone());
+            }
+            cluster.config.nonce = nonce;
+            cluster.restart_with_epoch(0, CLOCK);
+
+            assert!(ids.insert(generate(&mut cluster, 0)));
+        }
+    }
+}
+
+#[test]
 fn a_journal_keeps_ids_increasing_when_the_clock_is_set_back() {
     let mut journal = Vec::new();
     let mut ids = Vec::new();
     for clock in [CLOCK, EARLIER_CLOCK, 1] {
         let mut cluster = Network::with_journals(Name::UniqueIds, clock, &[&journal]);
-        for _ in 0..5000 {
+        for _ in 0..300 {
             ids.push(generate(&mut cluster, 0));
         }
         journal = cluster.journal(0);
