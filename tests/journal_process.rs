@@ -165,35 +165,33 @@ fn an_unacknowledged_value_is_stored_before_a_read_or_an_exit() {
     assert_eq!(dir.restart_node().values, [3, 4]);
 }
 
-/// Starts a `lin-kv` node, and sends it a first write. That admits the node, and needs no reply.
-fn admit_without_reply(mut command: Command, value: &str) -> RunningNode {
-    let mut node = RunningNode::start(command.args(["--workload", "lin-kv"]));
-    let write = request(2, &format!(r#""type":"write","key":1,"value":"{value}""#));
-    node.send(write.replace("\"msg_id\"", "\"id\""));
-    node
+/// An `init` that needs no reply. A sole voter is admitted in the same turn.
+fn silent_init() -> String {
+    init("n1").replace("\"msg_id\"", "\"id\"")
 }
 
 #[test]
 fn an_admission_is_stored_before_it_is_logged() {
     let dir = DataDir::new("admitted");
     let log = processes::dir("admitted").join("n1.log");
-    let setup = format!("exec 2>{}", processes::quote(&log));
-    let mut node = admit_without_reply(dir.node_after(&setup), "first");
-    let read_log = || std::fs::read_to_string(&log).unwrap();
-    processes::wait_until(|| read_log().contains("event=admitted"));
-    node.child.kill().unwrap();
-    node.child.wait().unwrap();
+    let mut node = dir.node_after(&format!("exec 2>{}", processes::quote(&log)));
+    let mut child = processes::spawn_with_pipes(node.args(["--workload", "lin-kv"]));
+    let stdin = child.stdin.as_mut().unwrap();
+    stdin.write_all(silent_init().as_bytes()).unwrap();
 
-    let mut node = RunningNode::start(dir.node().args(["--workload", "lin-kv"]));
-    node.send(request(2, r#""type":"read","key":1"#));
-    node.next_reply().assert_contains("first");
+    let read_log = || std::fs::read_to_string(&log).unwrap_or_default();
+    processes::wait_until(|| read_log().contains("event=admitted"));
+    child.kill().unwrap();
+    child.wait().unwrap();
+    dir.journal_text().assert_contains(r#"{"cluster":"#);
 }
 
 #[test]
 fn an_admission_that_cannot_be_stored_is_not_logged() {
     let dir = DataDir::new("not-admitted");
-    let node = admit_without_reply(dir.node_after(SMALL_DISK), &"x".repeat(20_000));
-    let log = node.stop().with_status(1).stderr;
+    let mut node = dir.node_after("trap '' XFSZ; ulimit -f 0");
+    let exited = run_with_input(node.args(["--workload", "lin-kv"]), silent_init());
+    let log = exited.with_status(1).stderr;
     log.assert_contains("cannot write");
     log.assert_lacks("event=admitted");
 }

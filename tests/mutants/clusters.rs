@@ -4,9 +4,65 @@ use crate::patched::Patch;
 
 const CENSUS: &str = "src/hubcast/cluster/census.rs";
 const NODE: &str = "src/hubcast/node/cluster.rs";
+const ROLL_CALL: &str = "src/hubcast/cluster/roll_call.rs";
+const JOIN: &str = "src/hubcast/ordered/voter/join.rs";
 const FOUNDING: &str = "src/hubcast/consensus/founding.rs";
 
 pub const CLUSTERS: &[Patch] = &[
+    Patch {
+        name: "a cluster is founded without its last voter",
+        file: ROLL_CALL,
+        right: "self.agreed.len() == self.epochs.len()",
+        wrong: "self.agreed.len() + 1 >= self.epochs.len()",
+    },
+    Patch {
+        name: "an old greeting counts in a roll call",
+        file: ROLL_CALL,
+        right: "} else if self.is_own_roll(roll) {",
+        wrong: "} else if !roll.is_empty() {",
+    },
+    Patch {
+        name: "a process vouches for two rolls",
+        file: ROLL_CALL,
+        right: "if !self.is_complete() {",
+        wrong: "if true {",
+    },
+    Patch {
+        name: "a latecomer counts as a founder",
+        file: JOIN,
+        right: "Some(Standing::Latecomer) => self.start(self.node.epoch),",
+        wrong: "Some(Standing::Latecomer) => self.start(0),",
+    },
+    Patch {
+        name: "founders accept the entries of earlier founders",
+        file: JOIN,
+        right: "epoch < *first",
+        wrong: "epoch < *first && false",
+    },
+    Patch {
+        name: "a new cluster on a slow network starts with an election",
+        file: JOIN,
+        right: "(now - completed_at) * 2",
+        wrong: "(now - completed_at) / 1000",
+    },
+    Patch {
+        name: "init_ok does not wait for the roll call",
+        file: "src/hubcast/node/init.rs",
+        right: "self.status().is_some()",
+        wrong: "true",
+    },
+    Patch {
+        name: "the first of two voters commits alone without a journal",
+        file: "src/hubcast/consensus/replication.rs",
+        right: "self.has_disk && peer.contact",
+        wrong: "peer.contact",
+    },
+    Patch {
+        name: "a voter without a vote breaks a tie",
+        file: CENSUS,
+        right: "min_by_key(|claim| !claim.has_vote)",
+        wrong: "min_by_key(|_| 0)",
+    },
     Patch {
         name: "a message from another cluster is handled",
         file: NODE,

@@ -16,12 +16,6 @@ pub const OPERATOR: &[Patch] = &[
         wrong: "packet.letter.commit() == u64::MAX",
     },
     Patch {
-        name: "a blank voter leads a term that active voters may know",
-        file: "src/hubcast/ordered/voter/join.rs",
-        right: "if *letter == Letter::GREETING {",
-        wrong: "if true {",
-    },
-    Patch {
         name: "only a bare majority gets the founding entry",
         file: "src/hubcast/consensus/turn.rs",
         right: "if self.awaits_founding() {\n            // A voter that misses",

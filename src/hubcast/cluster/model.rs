@@ -14,7 +14,7 @@ const IDS: [ClusterId; 2] = [ClusterId(1), ClusterId(2)];
 /// Steps that would put more messages in flight are skipped.
 const MAX_IN_FLIGHT: usize = 3;
 
-/// Whether the nodes keep journals. Without them, the first voter breaks ties.
+/// Whether the nodes keep journals. Without them, the first voter that counts breaks ties.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Storage {
     Journals,
@@ -76,7 +76,9 @@ impl Situation {
         let majority = IDS.into_iter().find(|id| self.has_majority(*id));
         match self.storage {
             Storage::Journals => majority,
-            Storage::Memory => majority.or(Some(self.claims[0].id)),
+            Storage::Memory => {
+                majority.or(self.claims.iter().find(|it| it.has_vote).map(|it| it.id))
+            }
         }
     }
 
@@ -290,6 +292,11 @@ fn leaving_a_cluster_requires_a_majority_under_every_node_list() {
     check(Storage::Journals, [0, 0, 1], [3, 3], None, (0, 0));
     check(Storage::Journals, [0, 0, 1], [3, 3], Some(1), (0, 0));
     check(Storage::Journals, [0, 1, 1], [1, 3], None, (0, 0));
+}
+
+#[test]
+fn without_journals_the_first_voter_that_counts_breaks_a_tie() {
+    check(Storage::Memory, [0, 1, 0], [3, 3], Some(0), (0, 0));
 }
 
 #[test]

@@ -25,11 +25,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     ///
     /// After a restart this may skip past `term`, which the voter may have seen and forgotten.
     pub(super) fn begin_term(&mut self, term: u64) {
-        if self.may_follow_any_term && self.leader_of(term) != self.own {
-            self.enter_term(term);
-        } else {
-            self.enter_term(term.max(self.min_term));
-        }
+        self.enter_term(term.max(self.min_term));
     }
 
     /// Enters `term` without skipping ahead.

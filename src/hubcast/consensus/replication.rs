@@ -303,10 +303,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         end == 0 || others.all(|voter| self.acked(voter) >= Some(end))
     }
 
-    /// Whether another voter stores the log up to `end`, or all of them are unreachable.
+    /// Whether the log up to `end` would outlast this voter's process.
     ///
     /// With three or more voters, every majority includes a second copy. But the first of two
-    /// voters is a majority on its own, and losing its memory would lose a committed entry.
+    /// voters is a majority on its own. It waits for the second, unless that one is unreachable
+    /// and a disk can stand in for it.
     fn has_second_copy(&self, end: u64) -> bool {
         let mut others = self
             .peers
@@ -314,7 +315,13 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             .enumerate()
             .filter(|(voter, _)| *voter != self.own);
         let is_stored = others.clone().any(|(_, peer)| peer.acked >= Some(end));
-        is_stored || others.all(|(_, peer)| peer.contact == Contact::Away)
+        is_stored || others.all(|(_, peer)| self.has_disk && peer.contact == Contact::Away)
+    }
+
+    /// Whether this leader has a majority for its log, but no [second copy](Self::has_second_copy).
+    pub(crate) fn lacks_second_copy(&self) -> bool {
+        let end = self.durable.log.end();
+        self.is_leading() && self.tally().is_majority() && !self.has_second_copy(end)
     }
 
     /// Commits the entries that enough voters have stored.

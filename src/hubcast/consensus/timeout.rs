@@ -71,7 +71,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
 
         // A voter that has not replied since the last retransmission now counts as away. That lets
-        // the first of two voters commit alone; see `has_second_copy` in `replication.rs`.
+        // the first of two voters rely on its disk; see `has_second_copy` in `replication.rs`.
         if self.is_leading() {
             for peer in self.peers.iter_mut().filter(|peer| peer.is_silent()) {
                 peer.contact = Contact::Away;

@@ -53,6 +53,15 @@ impl Name {
             Name::Echo | Name::UniqueIds | Name::Txn => false,
         }
     }
+
+    /// Whether the workload adds the node's time to its epoch, and takes that for the wall clock.
+    pub const fn reads_wall_clock(self) -> bool {
+        match self {
+            Name::Txn => true,
+            Name::Broadcast | Name::GSet | Name::GCounter | Name::PnCounter => false,
+            Name::Echo | Name::UniqueIds | Name::Kafka | Name::LinKv | Name::TxnListAppend => false,
+        }
+    }
 }
 
 // `Name::ALL` must list the variants in declaration order.

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-use super::verbatim::Verbatim;
+use super::verbatim::{Verbatim, may_have_other_spellings};
 use crate::json::{self, Json};
 
 /// How a command compares keys and values.
@@ -85,16 +85,6 @@ impl<V> Deref for JsonMap<V> {
     fn deref(&self) -> &BTreeMap<Verbatim, V> {
         &self.entries
     }
-}
-
-/// Whether compact JSON may hold an object or a float, since nothing else has a second spelling. A
-/// string that looks like one counts too.
-pub(super) fn may_have_other_spellings(text: &str) -> bool {
-    let follows_digit = |mark: char| {
-        text.match_indices(mark)
-            .any(|(at, _)| text[..at].ends_with(|before: char| before.is_ascii_digit()))
-    };
-    text.contains('{') || ['.', 'e', 'E'].into_iter().any(follows_digit)
 }
 
 /// Appends the array or object that `write` writes. If the network could respell its contents, puts

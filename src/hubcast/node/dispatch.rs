@@ -129,6 +129,9 @@ impl<W: Workload> Running<W> {
             if !is_accepted {
                 return Ok(());
             }
+        } else if kind != "census" {
+            // A client that does not wait for `init_ok` still gets it first.
+            self.release_init_ok();
         }
 
         match kind {

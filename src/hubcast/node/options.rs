@@ -56,7 +56,11 @@ impl Options {
     }
 
     fn is_set(self) -> bool {
-        matches!(self.workload, Name::Broadcast | Name::GSet)
+        match self.workload {
+            Name::Broadcast | Name::GSet => true,
+            Name::GCounter | Name::PnCounter | Name::Echo | Name::UniqueIds | Name::Txn => false,
+            Name::Kafka | Name::LinKv | Name::TxnListAppend => false,
+        }
     }
 
     /// Reads the options that a message states, if any.

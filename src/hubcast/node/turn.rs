@@ -13,6 +13,7 @@ impl<W: Workload> Running<W> {
     pub(super) fn end_turn(&mut self, now: Instant) {
         self.run_workload(now);
         self.end_cluster_turn(now);
+        self.end_init_turn(now);
         self.gossip.end_turn(now, &mut self.core.events);
 
         // A workload stops early rather than pile up large replies. It continues once the driver
@@ -37,6 +38,7 @@ impl<W: Workload> Running<W> {
             self.gossip.poll_timeout(),
             self.core.workload.poll_timeout(),
             self.census.poll_timeout(),
+            self.held_init_ok.as_ref().map(|reply| reply.until),
         ];
         timers.into_iter().flatten().min()
     }

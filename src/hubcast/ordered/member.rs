@@ -15,10 +15,7 @@ impl<M: StateMachine> OrderedCommands<M> {
 
         let founding = match self.adopted {
             Some(id) => Founding::Founded(id.0),
-            None if self.may_found => {
-                Founding::Proposing(ClusterId::proposed_by(process.node, process.epoch).0)
-            }
-            None => return,
+            None => Founding::Proposing(ClusterId::proposed_by(process.node, process.epoch).0),
         };
         voter.set_founding(founding);
     }
@@ -46,8 +43,9 @@ impl<M: StateMachine> Member for OrderedCommands<M> {
         self.restored.mark_snapshot();
     }
 
-    fn allow_founding(&mut self) {
-        self.may_found = true;
+    fn prepare(&mut self, voters: &[String], has_journal: bool) {
+        self.voter_names = voters.to_vec();
+        self.has_journal = has_journal;
     }
 
     fn adopt(&mut self, id: ClusterId) {

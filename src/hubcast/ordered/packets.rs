@@ -94,25 +94,25 @@ impl<M: StateMachine> OrderedCommands<M> {
         }
     }
 
-    /// Handles the two things that matter to a non-voter: a result, and a new route to its voter.
+    /// Handles what matters to a non-voter: a result or why there is none, and a new route.
     fn handle_as_non_voter<I: From<Packet<M>>>(
         &mut self,
         arrival: Arrival<M>,
         effects: &mut Effects<'_, I>,
     ) {
         match arrival {
-            Arrival::Packet(packet) => {
-                if let Letter::<M>::Reply {
+            Arrival::Packet(packet) => match packet.letter {
+                Letter::<M>::Reply {
                     origin,
                     reply,
                     leader,
-                } = packet.letter
-                {
-                    let number = origin.number;
-                    self.requests.handle_reply(number, leader);
+                } => {
+                    self.requests.handle_reply(origin.number, leader);
                     self.reply(origin, &reply, effects);
                 }
-            }
+                Letter::<M>::Absent(voters) => self.absent_voters = voters,
+                _ => {}
+            },
 
             Arrival::Pong(pong) if pong.has_new_route && pong.from == self.requests.target => {
                 // The earlier retries took the broken route.

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::CommandOf;
+use super::{CommandOf, VOTERS};
 use crate::cluster::ClusterId;
 use crate::item::{Effects, Item, NodeInfo, Route};
 use crate::json::Json;
@@ -56,8 +56,9 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
         for item in &self.journals[node] {
             self.nodes[node].restore(item);
         }
+        let voters = (0..self.nodes.len().min(VOTERS)).map(|voter| format!("n{voter}"));
         let member = self.nodes[node].member_mut().unwrap();
-        member.allow_founding();
+        member.prepare(&Vec::from_iter(voters), true);
         if let Some(id) = self.ids[node].filter(|_| !self.journals[node].is_empty()) {
             member.adopt(id);
         }

@@ -1,6 +1,7 @@
 //! The end of a turn: running the voter, applying what it has committed, and expiring requests.
 
 use super::compaction::LogSize;
+use super::obstacle::Obstacle;
 use super::voter::Voter;
 use super::{OrderedCommands, Packet, Record, Results, StateMachine, parts};
 use crate::consensus::Committed;
@@ -199,14 +200,16 @@ impl<M: StateMachine> OrderedCommands<M> {
     /// they were waiting for, followed by what is missing.
     pub fn expire<I>(&mut self, effects: &mut Effects<'_, I>, reason: &str) {
         let voter = &self.voter;
-        let target = self.requests.target;
+        let obstacle = match voter {
+            Some(voter) => voter.obstacle(),
+            None if self.adopted.is_none() && !self.absent_voters.is_empty() => {
+                Obstacle::AbsentVoters(self.absent_voters.clone())
+            }
+            None => Obstacle::SilentVoter(self.requests.target),
+        };
         let count_before = self.requests.len();
         self.requests.expire(effects, || {
-            let missing = match voter {
-                Some(voter) => voter.describe_missing(),
-                None => format!("voter {target} has not replied"),
-            };
-            format!("{reason}: {missing}")
+            format!("{reason}: {}", obstacle.describe(&self.voter_names))
         });
 
         // The voter keeps retrying the commands of dropped requests, so they still count towards

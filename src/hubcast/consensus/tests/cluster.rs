@@ -38,7 +38,7 @@ pub enum Input {
     },
     /// The process restarts without its disk.
     Forget,
-    /// The process restarts without its disk, and takes that for the cluster's first start.
+    /// The process restarts without its disk, and has yet to hear the cluster's ID.
     Wipe,
     /// The process restarts without its disk, and with its clock set back.
     Rewind,
@@ -209,18 +209,16 @@ impl ReplicaGroup {
             }
             Input::Forget => node.restart(Replica::new(voters, voter, epoch), Vec::new()),
             Input::Wipe => {
-                node.restart(Replica::new(voters, voter, 0), Vec::new());
+                node.restart(Replica::new(voters, voter, epoch), Vec::new());
                 node.replica.set_founding(Founding::Proposing(97));
-                node.replica.assume_new_cluster(epoch);
             }
             Input::Rewind => node.restart(Replica::new(voters, voter, epoch / 1000), Vec::new()),
+            Input::Restore(disk) if disk.is_empty() => {
+                node.restart(Replica::new(voters, voter, epoch), disk);
+            }
             Input::Restore(disk) => {
                 node.restart(Replica::restore(voters, voter, disk.clone()), disk);
-                if node.disk.is_empty() {
-                    node.replica.assume_new_cluster(epoch);
-                } else {
-                    node.replica.resume(Some(epoch));
-                }
+                node.replica.resume(Some(epoch));
             }
             Input::Compact => {
                 let last = node.state.committed.last_key_value();

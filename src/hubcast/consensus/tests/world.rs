@@ -17,7 +17,7 @@
 //! | `restart 1`, `forget 1` | voter 1 restarts with its disk, or without it |
 //! | `verified 1` | all voters verify the disk with which voter 1 has just restarted |
 //! | `resume 1`, `trust 1` | only a majority does; the rest do so later |
-//! | `wipe 1` | voter 1 restarts without its disk, and does not know that it had one |
+//! | `wipe 1` | voter 1 restarts without its disk, and without the cluster's ID |
 //! | `rewind 1` | voter 1 restarts without its disk, and with its clock set back |
 //! | `copy 1`, `restore 1` | voter 1's disk is copied; it restarts from the copy, or an empty disk |
 //! | `journals` | the voters found a cluster, as nodes with journals do |

@@ -96,19 +96,9 @@ impl Deployment {
 
     /// Starts or restarts these nodes in any order, and calls `meanwhile` after each.
     pub fn start(&mut self, nodes: Range<usize>, meanwhile: fn(&mut Deployment)) {
-        let order = self.shuffle(nodes);
-        self.start_in_order(&order, meanwhile);
-    }
-
-    pub fn shuffle(&mut self, nodes: Range<usize>) -> Vec<usize> {
-        let mut rest = Vec::from_iter(nodes.clone());
-        nodes
-            .map(|_| rest.remove(self.random.below(rest.len())))
-            .collect()
-    }
-
-    pub fn start_in_order(&mut self, nodes: &[usize], meanwhile: fn(&mut Deployment)) {
-        for &node in nodes {
+        let mut rest = Vec::from_iter(nodes);
+        while !rest.is_empty() {
+            let node = rest.remove(self.random.below(rest.len()));
             self.stop(node);
             self.cut();
             self.network.restart_with_list(node, self.size);

@@ -47,7 +47,7 @@ const KINDS: &[(Check, &str)] = &[
         {"send":[3,17,0],"key":"k","msg":8}
         {"entry":[3,17,0],"key":"k","offset":5,"msg":{"a":[1.0]}}
         {"key":"k","committed":5}
-        {"from":2,"to":0,"epoch":17,"number":5,"check":true,"hello":true}
+        {"from":2,"to":0,"epoch":17,"number":5,"check":true,"roll":[]}
         {"from":2,"to":0,"epoch":17,"number":5,"propose":{"send":[3,17,0],"key":"k","from":7,"msg":8}}
         {"from":2,"to":0,"epoch":17,"number":5,"admit":17}
         {"from":2,"to":0,"epoch":17,"number":5,"gaps":4711}
@@ -77,7 +77,8 @@ const KINDS: &[(Check, &str)] = &[
     (
         item::<ServiceItem<Registers>>,
         r#"
-        {"from":2,"to":0,"epoch":17,"number":5,"hello":false}
+        {"from":2,"to":0,"epoch":17,"number":5,"founders":[23,19,17]}
+        {"from":2,"to":5,"epoch":17,"number":5,"absent":[1]}
         {"record":{"commit":5}}
         "#,
     ),

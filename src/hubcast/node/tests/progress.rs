@@ -233,10 +233,12 @@ fn timeout_errors_are_sent_in_time_to_reach_the_client() {
     }
 }
 
-/// Sends a message to a three-node `kafka` cluster with only the first `present` nodes running.
+/// Sends a message to a three-node `kafka` cluster of which the first `present` nodes are left.
 /// Returns the reply, which must come before the client gives up.
 fn send_to_log(present: usize) -> String {
-    let mut network = Network::with_absent_nodes(Name::Kafka, 3, present);
+    let mut network = Network::new(Name::Kafka, 3, ms(1));
+    network.run(ms(100));
+    (present..3).for_each(|node| network.isolate(node));
     let number = network.write(0, 0, 1);
     network.run(ms(4999));
     network.reply(number).unwrap().body.to_string()

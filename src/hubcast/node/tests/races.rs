@@ -34,7 +34,7 @@ fn a_late_ack_from_an_unmeasured_hub_leaves_no_timer_in_the_past() {
 fn a_voter_without_a_cluster_id_drops_its_predecessors_packets() {
     const EPOCH: u64 = 20;
 
-    let replies_to_greeting = |peer: u64| {
+    let replies_to_check = |peer: u64| {
         let mut node = build_node(Config {
             workload: Name::LinKv,
             epoch: EPOCH,
@@ -42,9 +42,9 @@ fn a_voter_without_a_cluster_id_drops_its_predecessors_packets() {
         });
         let init = r#""type":"init","node_id":"n1","node_ids":["n0","n1","n2"]"#;
         let ack = format!(r#""type":"ack","epoch":17,"peer":{EPOCH},"offset":0,"ack":0"#);
-        let greeting = r#"{"from":0,"to":1,"epoch":17,"number":1,"hello":true}"#;
+        let check = r#"{"from":0,"to":1,"epoch":17,"number":1,"hello":true,"log":[0,0,0]}"#;
         let delta = format!(
-            r#""type":"delta","epoch":17,"peer":{peer},"offset":0,"values":[{greeting}],"ack":0,"w":8"#
+            r#""type":"delta","epoch":17,"peer":{peer},"offset":0,"values":[{check}],"ack":0,"w":8"#
         );
 
         // The ack opens the link, so that a reply would not have to wait for a digest.
@@ -57,12 +57,14 @@ fn a_voter_without_a_cluster_id_drops_its_predecessors_packets() {
             node.end_turn(ms(millis));
             while node.poll_transmit(&mut out) {}
         }
-        String::from_utf8(out).unwrap().contains(r#""hello":false"#)
+        String::from_utf8(out)
+            .unwrap()
+            .contains(r#""complete":true"#)
     };
 
-    assert!(replies_to_greeting(EPOCH));
-    assert!(replies_to_greeting(0), "0 names no incarnation");
-    assert!(!replies_to_greeting(EPOCH - 1));
+    assert!(replies_to_check(EPOCH));
+    assert!(replies_to_check(0), "0 names no incarnation");
+    assert!(!replies_to_check(EPOCH - 1));
 }
 
 /// A node without a journal rebuilds its workload at the very end of the turn.

@@ -235,7 +235,7 @@ fn parts_of_two_messages_are_never_joined() {
 fn only_recent_packets_are_remembered() {
     let (mut sender, mut receiver) = (transport(1), transport(0));
     for _ in 0..=RECENT_PACKETS {
-        sender.send(NOW, 0, Letter::<M>::GREETING_REPLY, false);
+        sender.send(NOW, 0, Letter::<M>::Verified, false);
     }
     let packets = sender.take_outbox();
     assert_eq!(deliver(&mut receiver, &packets).len(), packets.len());
@@ -248,7 +248,7 @@ fn silent_node_is_pinged_every_second_and_via_all_voters_every_three() {
     let mut sender = transport(1);
     let (mut pings, mut discoveries) = (0, 0);
     for millis in (0..30_000).step_by(100) {
-        sender.send(Instant::from_millis(millis), 0, Letter::<M>::GREETING, true);
+        sender.send(Instant::from_millis(millis), 0, Letter::<M>::Verified, true);
         for detour in sender
             .take_outbox()
             .into_iter()

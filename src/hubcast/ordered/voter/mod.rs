@@ -35,11 +35,11 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use super::VOTERS;
+use super::obstacle::Obstacle;
 use super::transport::Pong;
 use super::wire::{Letter, Packet};
-use crate::cluster::{ClusterId, Status};
-use crate::consensus::{Committed, Founding, Message, Record, Replica};
-use crate::event::describe_blocked_shrink;
+use crate::cluster::{ClusterId, Roll, RollCall, Status};
+use crate::consensus::{Committed, Founding, Record, Replica};
 use crate::item::{Item, NodeInfo};
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
@@ -61,7 +61,10 @@ pub struct Voter<C, S> {
     node: NodeInfo,
     voters: usize,
     limits: Limits,
+    has_journal: bool,
     stage: Stage<C, S>,
+    /// The processes with which this one founded the cluster; empty if it did not.
+    founders: Roll,
     /// What the voter knows about the cluster's ID. It survives memory loss.
     founding: Founding,
     /// The recovery check for its journal; `None` if there is nothing to check.
@@ -79,7 +82,7 @@ pub struct Voter<C, S> {
     /// Client commands, buffered while joining.
     waiting: Vec<C>,
     /// Messages from other voters, buffered while joining or recovering.
-    early: Vec<(usize, Message<C, S>)>,
+    early: Vec<Packet<C, S>>,
     /// When the current turn ends, if there has been any input.
     turn_ends_at: Option<Instant>,
     timer: Timer<C>,
@@ -114,9 +117,7 @@ enum Input<C, S> {
 /// The voter's lifecycle.
 #[derive(Clone, Debug)]
 enum Stage<C, S> {
-    /// The voter has no stored state, and nothing has happened yet.
-    New,
-    /// It is asking the others whether the cluster exists.
+    /// The voter is asking the others whether the cluster exists.
     Joining(Joining),
     /// It is running the protocol.
     Active(Box<Replica<C, S>>),
@@ -124,7 +125,12 @@ enum Stage<C, S> {
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Creates a node's voter; `None` if the node does not vote.
-    pub fn new(node: NodeInfo, limits: Limits, past: Past<C, S>) -> Option<Voter<C, S>> {
+    pub fn new(
+        node: NodeInfo,
+        limits: Limits,
+        past: Past<C, S>,
+        has_journal: bool,
+    ) -> Option<Voter<C, S>> {
         let voters = node.nodes.min(VOTERS);
         if node.index >= voters {
             return None;
@@ -139,18 +145,17 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
         // The journal may be an old copy, which only other voters can tell.
         let needs_check = replica.is_some() && voters > 1;
-        let stage = match replica {
-            Some(replica) => Stage::Active(Box::new(replica.for_node(limits.clone(), C::weight))),
-            None => Stage::New,
-        };
+        let roll_call = RollCall::new(node.index, voters, node.epoch);
 
-        Some(Voter {
+        let mut voter = Voter {
             node,
             voters,
+            has_journal,
+            stage: Stage::Joining(Joining::new(roll_call)),
+            founders: Roll::new(),
             founding: Founding::Never,
             recovery: needs_check.then(RecoveryCheck::default),
             needs_reset: false,
-            stage,
             limits,
             is_caught_up: false,
             has_contact: false,
@@ -158,14 +163,25 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             inbox: Vec::new(),
             waiting: Vec::new(),
             early: Vec::new(),
-            // A restored voter replays its committed commands.
+            // The first turn greets the others, or replays the committed commands.
             turn_ends_at: Some(Instant::ZERO),
             timer: Timer::new(),
             prevote: PreVote::new(voters, node.index),
             hand_back: HandBack::default(),
             needs_pings: false,
             outbox: Vec::new(),
-        })
+        };
+        if let Some(replica) = replica {
+            voter.stage = Stage::Active(Box::new(voter.adapt(replica)));
+        }
+        Some(voter)
+    }
+
+    /// Gives a replica this node's settings.
+    fn adapt(&self, replica: Replica<C, S>) -> Replica<C, S> {
+        let mut replica = replica.for_node(self.limits.clone(), C::weight);
+        replica.has_disk = self.has_journal;
+        replica
     }
 
     /// Proposes a command, or drops it if too many are pending.
@@ -277,8 +293,6 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Adds a command, unless the pending limit plus `reserve` has been reached.
     fn add_command(&mut self, now: Instant, command: C, reserve: usize) {
-        self.join(now);
-
         let waiting = self.waiting.len().saturating_sub(reserve);
         if let Stage::Active(replica) = &mut self.stage {
             let term = replica.durable().term;
@@ -368,18 +382,20 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     }
 
     fn update_timer(&mut self, now: Instant) {
-        match &self.stage {
-            Stage::New => {}
-            Stage::Joining(joining) => self.timer.set(joining.until.min(joining.retry_at)),
-            // The recovery check has its own timer.
-            Stage::Active(_) if self.is_recovering() => {}
-            Stage::Active(replica) => self.timer.update(now, replica),
+        // Joining and the recovery check have their own timers.
+        if let Stage::Active(replica) = &self.stage
+            && !self.is_recovering()
+        {
+            self.timer.update(now, replica);
         }
     }
 
     /// When [`end_turn`](Voter::end_turn) is due; `None` if the voter is idle.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        let retry_at = self.recovery.as_ref().map(|recovery| recovery.retry_at);
+        let retry_at = match &self.stage {
+            Stage::Joining(joining) => Some(joining.greet_at),
+            Stage::Active(_) => self.recovery.as_ref().map(|recovery| recovery.retry_at),
+        };
         [self.turn_ends_at, self.timer.poll_timeout(), retry_at]
             .into_iter()
             .flatten()
@@ -419,27 +435,22 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             .map_or(Vec::new(), |replica| replica.durable().records())
     }
 
-    /// Describes what is blocking a commit, for error messages.
-    pub fn describe_missing(&self) -> String {
-        if let Some(voters) = self.replica().and_then(Replica::needed_voters) {
-            return describe_blocked_shrink(voters);
-        }
+    /// What is blocking a commit, for error messages.
+    pub fn obstacle(&self) -> Obstacle {
+        let replica = match &self.stage {
+            Stage::Joining(joining) => return Obstacle::AbsentVoters(joining.roll_call.missing()),
+            Stage::Active(replica) => replica,
+        };
 
-        match &self.stage {
-            Stage::New | Stage::Joining(_) => "the other voters have not replied".into(),
+        if let Some(voters) = replica.needed_voters() {
+            Obstacle::BlockedShrink(voters)
+        } else if replica.lacks_second_copy() {
+            Obstacle::NoSecondCopy
+        } else if replica.leader() == self.node.index || !self.has_contact {
             // If the voter has heard from nobody, the leader is not the only one missing.
-            Stage::Active(replica) if replica.leader() == self.node.index || !self.has_contact => {
-                let tally = replica.tally();
-                format!(
-                    "{} of {} votes; {} are needed",
-                    tally.received,
-                    tally.total,
-                    tally.needed()
-                )
-            }
-            Stage::Active(replica) => {
-                format!("the leader, voter {}, has not replied", replica.leader())
-            }
+            Obstacle::TooFewVotes(replica.tally())
+        } else {
+            Obstacle::SilentLeader(replica.leader())
         }
     }
 }

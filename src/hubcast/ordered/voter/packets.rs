@@ -4,10 +4,9 @@
 //! is soon replaced by a [backup hub](crate::gossip), and the transport looks for a detour.
 
 use super::{Letter, Packet, Stage, Voter};
-use crate::consensus::Message;
 use crate::item::Item;
 use crate::limits::Limit;
-use crate::ordered::wire::message_weight;
+use crate::ordered::obstacle::Obstacle;
 use crate::time::Instant;
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
@@ -18,7 +17,6 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         }
 
-        let was_new = matches!(self.stage, Stage::New);
         self.has_contact = true;
 
         // Logs from before cluster IDs have no other way of showing that the cluster exists.
@@ -26,16 +24,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             self.handle_existing_cluster();
         }
 
-        // Any packet makes a new voter start joining, and any packet from a voter counts as its
-        // reply.
-        self.join(now);
-        if from < self.voters {
-            self.add_reply(now, from, &packet.letter, was_new);
-        }
-
         let is_log = matches!(packet.letter, Letter::Log(_));
-        self.handle_letter(now, from, packet.letter);
-        self.finish_joining(now);
+        self.handle_letter(now, packet);
 
         // Only the log's own messages restart the wait. Otherwise a stream of forwarded commands
         // would keep a dead leader from being replaced.
@@ -45,25 +35,24 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Passes a letter to the recovery check or the replica.
-    fn handle_letter(&mut self, now: Instant, from: usize, letter: Letter<C, S>) {
-        match letter {
+    /// Passes a letter to the roll call, the recovery check or the replica.
+    fn handle_letter(&mut self, now: Instant, packet: Packet<C, S>) {
+        let from = packet.from;
+        let is_from_voter = from < self.voters;
+        match packet.letter {
+            // The roll call (`join.rs`).
+            Letter::Greeting(roll) if is_from_voter => {
+                self.handle_greeting(now, from, packet.epoch, &roll);
+            }
+            Letter::Founders(founders) => self.handle_founders(now, &founders),
+
             // The recovery check (`recovery.rs`): a question, and the two possible verdicts.
-            Letter::Hello {
-                asks: true, memory, ..
-            } => self.reply_to_hello(from, memory.as_ref()),
-            Letter::Hello {
-                is_complete: Some(true),
-                ..
-            } => self.handle_verified(from),
-            Letter::Hello {
-                is_complete: Some(false),
-                memory,
-                ..
-            } => self.handle_stale_journal(from, memory),
+            Letter::Check(memory) if is_from_voter => self.check_memory(from, memory),
+            Letter::Verified if is_from_voter => self.handle_verified(from),
+            Letter::Stale(memory) if is_from_voter => self.handle_stale_journal(from, &memory),
 
             // A voter that lost its memory has caught up, and wants to count again.
-            Letter::Admit(incarnation) if from < self.voters => {
+            Letter::Admit(incarnation) if is_from_voter => {
                 if let Stage::Active(replica) = &mut self.stage {
                     replica.allow_admission(from, incarnation);
                 }
@@ -75,30 +64,44 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 if !self.limits.is_reached(Limit::PendingBytes, bytes) {
                     self.add_command(now, command, 0);
                 }
+                if let Obstacle::AbsentVoters(voters) = self.obstacle() {
+                    self.send(from, Letter::Absent(voters));
+                }
             }
 
-            Letter::Log(message) => self.handle_log_message(from, message),
-            // The other letters are for joining, the transport or the workload.
+            Letter::Log(_) => self.handle_log_message(packet),
+            // The other letters are for the transport or the workload.
             _ => {}
         }
     }
 
     /// Passes a message to the replica. A voter that is joining or recovering buffers it instead,
     /// if there is room; the sender retransmits what matters.
-    fn handle_log_message(&mut self, from: usize, message: Message<C, S>) {
-        if !self.is_recovering()
-            && let Stage::Active(replica) = &mut self.stage
-        {
-            replica.handle_message(from, message);
+    fn handle_log_message(&mut self, packet: Packet<C, S>) {
+        if self.replica().is_none() || self.is_recovering() {
+            let bytes = self.early.iter().map(Packet::weight).sum();
+            let is_full = self
+                .limits
+                .is_reached(Limit::EarlyMessages, self.early.len())
+                || self.limits.is_reached(Limit::EarlyBytes, bytes);
+            if !is_full {
+                self.early.push(packet);
+            }
             return;
         }
 
-        let count = self.early.len();
-        let weights = self.early.iter().map(|(_, early)| message_weight(early));
-        let is_full = self.limits.is_reached(Limit::EarlyMessages, count)
-            || self.limits.is_reached(Limit::EarlyBytes, weights.sum());
-        if !is_full {
-            self.early.push((from, message));
+        if let Letter::Log(message) = packet.letter
+            && !self.predates_founders(packet.from, packet.epoch, message.incarnation)
+            && let Stage::Active(replica) = &mut self.stage
+        {
+            replica.handle_message(packet.from, message);
+        }
+    }
+
+    /// Passes the buffered messages to the replica.
+    pub(super) fn handle_early_messages(&mut self) {
+        for packet in std::mem::take(&mut self.early) {
+            self.handle_log_message(packet);
         }
     }
 
@@ -112,7 +115,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             number: self.sent,
             checks_route: match &self.stage {
                 Stage::Active(replica) => replica.is_silent(to),
-                _ => matches!(letter, Letter::Hello { asks: true, .. }),
+                Stage::Joining(_) => matches!(letter, Letter::Greeting(_)),
             },
             detour: None,
             letter,

@@ -40,24 +40,18 @@ pub(super) struct RecoveryCheck {
 }
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
-    /// Replies to a hello. If its sender has restarted, the reply says whether its journal is
-    /// complete, and echoes a `memory` that is not.
-    pub(super) fn reply_to_hello(&mut self, from: usize, memory: Option<&Memory>) {
-        let reply = match memory {
-            Some(memory) if from < self.voters => {
-                // A voter with no log cannot report anything missing.
-                let is_stale = self
-                    .replica()
-                    .is_some_and(|replica| replica.has_more_than(from, memory, wire::checksum));
-                Letter::Hello {
-                    asks: false,
-                    memory: if is_stale { Some(memory.clone()) } else { None },
-                    is_complete: Some(!is_stale),
-                }
-            }
-            _ => Letter::GREETING_REPLY,
+    /// Tells a restarted voter whether its journal is complete.
+    pub(super) fn check_memory(&mut self, from: usize, memory: Memory) {
+        // A voter with no log cannot report anything missing.
+        let is_stale = self
+            .replica()
+            .is_some_and(|replica| replica.has_more_than(from, &memory, wire::checksum));
+        let verdict = if is_stale {
+            Letter::Stale(memory)
+        } else {
+            Letter::Verified
         };
-        self.send(from, reply);
+        self.send(from, verdict);
     }
 
     /// Asks the other voters whether this one's journal is complete.
@@ -79,13 +73,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         let asked: Vec<usize> = (0..self.voters)
             .filter(|voter| *voter != self.node.index && !recovery.verified_by.contains(voter))
             .collect();
-        let request = Letter::Hello {
-            asks: true,
-            memory: Some(memory),
-            is_complete: None,
-        };
         for voter in asked {
-            self.send(voter, request.clone());
+            self.send(voter, Letter::Check(memory.clone()));
         }
     }
 
@@ -98,9 +87,6 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         let Some(recovery) = &mut self.recovery else {
             return;
         };
-        if voter >= self.voters {
-            return;
-        }
         recovery.verified_by.insert(voter);
 
         // Once all the others have replied, nobody can know of anything that this voter forgot.
@@ -146,10 +132,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             // A voter that has not replied may know of forgotten terms. The epoch skips them.
             let is_verified = recovery.verified_by.len() + 1 == self.voters;
             replica.resume((!is_verified).then_some(self.node.epoch));
-
-            for (voter, message) in self.early.drain(..) {
-                replica.handle_message(voter, message);
-            }
+            self.handle_early_messages();
         }
     }
 
@@ -173,11 +156,11 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// journal, unless it has since received a newer log.
     ///
     /// `checked` is the memory that the report is about. If the log has changed since, the report
-    /// proves nothing. Say the hello describes 5 entries, and an ack for 6 overtakes it: the leader
+    /// proves nothing. Say the request describes 5 entries, and an ack for 6 overtakes it: the leader
     /// wrongly concludes that one was forgotten. Such a report is ignored, and the next retry asks
     /// again.
-    pub(super) fn handle_stale_journal(&mut self, voter: usize, checked: Option<Memory>) {
-        let is_outdated = checked.is_some() && checked != self.memory();
+    pub(super) fn handle_stale_journal(&mut self, voter: usize, checked: &Memory) {
+        let is_outdated = Some(checked) != self.memory().as_ref();
         if self.has_later_log() {
             self.handle_verified(voter);
         } else if !is_outdated && self.recovery.is_some() {

@@ -22,7 +22,7 @@ fn voter(index: usize, epoch: u64, records: Vec<TestRecord>) -> TestVoter {
     };
     let has_commit = |record: &TestRecord| matches!(record, Record::Commit(1..));
     let has_id = records.iter().any(has_commit);
-    let mut voter = Voter::new(node, Limits::default(), Past::Journal(records)).unwrap();
+    let mut voter = Voter::new(node, Limits::default(), Past::Journal(records), true).unwrap();
     voter.set_founding(Founding::Proposing(1));
     if has_id {
         tell_id(&mut voter);
@@ -110,37 +110,57 @@ fn new_voters_start_once_all_have_replied() {
 }
 
 #[test]
-fn new_voter_starts_alone_after_four_seconds_of_retries() {
-    let mut voter = voter(0, 10, Vec::new());
-    voter.propose(ms(0), 7);
-    let is_hello = |packet: &TestPacket| packet.letter == Letter::GREETING;
-    for now in (0..4000).step_by(500) {
-        let (_, packets) = voter.end_turn(ms(now));
-        assert!(packets.len() == 2 && packets.iter().all(is_hello));
-        assert_eq!(voter.end_turn(ms(now + 499)), (Vec::new(), Vec::new()));
-    }
-    assert_eq!(voter.poll_timeout(), Some(ms(4000)));
-    let (_, packets) = voter.end_turn(ms(4000));
-    assert!(!packets.is_empty() && !packets.iter().any(is_hello));
-}
-
-#[test]
-fn cluster_on_a_slow_network_starts_without_an_election() {
+fn new_voters_wait_for_an_absent_one() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
-    run_without(Some(0), &mut voters, 0..1500);
-    run(&mut voters, 1500..1501);
+    run_without(Some(2), &mut voters, 0..20_000);
+    assert!(matches!(voters[0].obstacle(), Obstacle::AbsentVoters(absent) if absent == [2]));
+    assert_eq!(committed(&mut voters[0]), []);
+
+    run(&mut voters, 20_000..20_600);
     assert_eq!(committed(&mut voters[0]), [7]);
     assert_eq!(replica(&voters[0]).durable().term, 0);
 }
 
+/// Three founders, whose first leader's founding entry has reached nobody.
+fn founders(epoch: u64) -> (Vec<TestVoter>, Vec<TestPacket>) {
+    let start = |index| voter(index, epoch, Vec::new());
+    let mut voters: Vec<TestVoter> = (0..3).map(start).collect();
+    let mut appends = Vec::new();
+    for from in [0, 1, 2].repeat(3) {
+        for packet in voters[from].end_turn(ms(0)).1 {
+            match packet.letter {
+                Letter::Log(_) => appends.push(packet),
+                _ => voters[packet.to].handle_packet(ms(0), &packet),
+            }
+        }
+    }
+    (voters, appends)
+}
+
 #[test]
-fn late_reply_does_not_delay_replacing_an_absent_first_voter() {
-    let mut voters = voters();
-    voters[2].propose(ms(0), 7);
-    run_without(Some(2), &mut voters, 0..1500);
-    run_without(Some(0), &mut voters, 1500..3000);
-    assert_eq!(committed(&mut voters[2]), [7]);
+fn voter_that_restarts_before_the_cluster_has_an_id_does_not_count() {
+    let (mut voters, _) = founders(10);
+    voters[1] = voter(1, 20, Vec::new());
+    run_without(Some(0), &mut voters, 0..5000);
+    assert!(!voters[1].has_vote() && voters[2].cluster().is_none());
+
+    voters[1].propose(ms(5000), 7);
+    run(&mut voters, 5000..9000);
+    assert_eq!(committed(&mut voters[1]), [7]);
+    assert!(voters[1].has_vote());
+}
+
+#[test]
+fn founders_ignore_a_late_entry_from_earlier_founders() {
+    for (epoch, log_end) in [(10, 0), (20, 1)] {
+        let (_, appends) = founders(epoch);
+        let (mut voters, _) = founders(20);
+        let to = appends[0].to;
+        voters[to].handle_packet(ms(0), &appends[0]);
+        voters[to].end_turn(ms(0));
+        assert_eq!(voters[to].log_end(), log_end);
+    }
 }
 
 #[test]
@@ -444,7 +464,7 @@ fn only_the_first_five_nodes_vote() {
             is_root: index == 0,
             epoch: 1,
         };
-        TestVoter::new(node, Limits::default(), Past::Journal(Vec::new())).is_some()
+        TestVoter::new(node, Limits::default(), Past::Journal(Vec::new()), true).is_some()
     };
     assert_eq!((0..7).filter(|index| has_vote(*index)).count(), 5);
 }
@@ -452,7 +472,7 @@ fn only_the_first_five_nodes_vote() {
 /// A round trip takes longer than the minimum timeout.
 #[test]
 fn voters_on_a_slow_network_commit_and_go_quiet() {
-    let latency = Duration::from_millis(300);
+    let latency = Duration::from_millis(600);
     let mut voters = voters();
     let mut in_flight: Vec<(Instant, TestPacket)> = Vec::new();
     let mut now = ms(0);
@@ -482,13 +502,17 @@ fn voters_on_a_slow_network_commit_and_go_quiet() {
         }
     }
     assert_eq!(count, [3; 3]);
+    assert_eq!(
+        replica(&voters[0]).durable().term,
+        0,
+        "there is no election"
+    );
 }
 
 /// The voter's clock was set back, so its epoch is lower than its last incarnation.
 #[test]
 fn wiped_voter_skips_past_its_last_known_incarnation() {
     let mut voter = voter(1, 7, Vec::new());
-    voter.join(ms(0));
     voter.start(7);
     voter.end_turn(ms(0));
     let message = Message {
@@ -616,7 +640,7 @@ fn two_voters_converge_after_one_commits_from_a_stale_journal() {
             is_root: index == 0,
             epoch,
         };
-        Voter::new(node, Limits::default(), Past::Journal(records)).unwrap()
+        Voter::new(node, Limits::default(), Past::Journal(records), true).unwrap()
     };
     let second = 1_000_000;
     let mut voters: Vec<TestVoter> = (0..2).map(|index| pair(index, 10, Vec::new())).collect();
@@ -641,50 +665,6 @@ fn two_voters_converge_after_one_commits_from_a_stale_journal() {
         .collect();
     assert_eq!(logs[0], logs[1]);
     assert!(logs[0].contains(&Entry::Command(9)));
-}
-
-/// Voters 0 and 2 have lost their journals and cannot reach voter 1, so they assume the cluster is
-/// new. Voter 1 has restarted and cannot identify their earlier processes. It holds 7 from term 0.
-#[test]
-fn wrongly_assuming_a_new_cluster_does_not_reuse_its_first_term() {
-    let (_, [mut journals, _]) = voters_with_copies();
-    let journals = [Vec::new(), journals.swap_remove(1), Vec::new()];
-    let restart = |(index, journal)| voter(index, 4_000_000, journal);
-    let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(restart).collect();
-    voters[0].propose(ms(4000), 9);
-    run_without(Some(1), &mut voters, 4000..9000);
-    assert_eq!(committed(&mut voters[0]), [9]);
-    assert_ne!(replica(&voters[0]).durable().log_term, Some(0));
-    run(&mut voters, 9000..20_000);
-    assert_eq!(committed(&mut voters[1]), [9]);
-}
-
-/// The first voter is the hub, so commands are fastest if it leads.
-#[test]
-fn first_voter_leads_a_cluster_that_starts_in_a_partition() {
-    let start = |index| voter(index, (index as u64 + 1) * 1_000_000, Vec::new());
-    let mut voters: Vec<TestVoter> = (0..3).map(start).collect();
-    voters[0].propose(ms(0), 7);
-    run_without(Some(2), &mut voters, 0..1100);
-    assert_eq!(committed(&mut voters[0]), [7]);
-    assert!(voters[0].is_leading());
-}
-
-/// Voter 1 has an entry from voter 0's first term, which voter 0 has forgotten.
-#[test]
-fn blank_first_voter_does_not_lead_the_first_term_of_active_voters() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    let (_, hellos) = voters[0].end_turn(ms(0));
-    for hello in hellos {
-        voters[hello.to].handle_packet(ms(0), &hello);
-    }
-    run_without(Some(0), &mut voters, 0..4100);
-    voters[0] = voter(0, 4_000_000, Vec::new());
-    voters[0].propose(ms(4100), 9);
-    run(&mut voters, 4100..9000);
-    assert_eq!(committed(&mut voters[1]), [9]);
-    assert!(replica(&voters[0]).durable().term > 200);
 }
 
 /// Such a log has no ID, so only its commit index shows that the cluster exists.
@@ -766,7 +746,7 @@ fn restarted_voter_waits_for_a_majority() {
     voter.propose(ms(0), 9);
     for now in (0..20_000).step_by(100) {
         let (_, packets) = voter.end_turn(ms(now));
-        let is_hello = |packet: &TestPacket| matches!(packet.letter, Letter::Hello { .. });
+        let is_hello = |packet: &TestPacket| matches!(packet.letter, Letter::Check(_));
         assert!(
             packets.iter().all(is_hello),
             "without a majority, the voter should send only hellos, got {packets:?}"

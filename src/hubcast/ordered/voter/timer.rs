@@ -111,10 +111,6 @@ impl<C: Item + Eq> Timer<C> {
         has_expired
     }
 
-    pub fn set(&mut self, expires_at: Instant) {
-        self.expires_at = Some(expires_at);
-    }
-
     /// Keeps the timer running while `replica` is waiting for something, and stops it otherwise.
     pub fn update<S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
         if replica.awaited().is_none() {

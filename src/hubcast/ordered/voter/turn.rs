@@ -16,6 +16,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             self.handle_input(now, input);
         }
 
+        self.continue_joining(now);
         self.continue_recovery(now);
         if self.timer.take_expired(now) {
             self.handle_timeout(now);
@@ -64,11 +65,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Handles the expiry of the timer, which serves joining first and the replica afterwards.
+    /// Handles the expiry of the timer.
     fn handle_timeout(&mut self, now: Instant) {
-        self.continue_joining(now);
-        self.finish_joining(now);
-
         if self.is_recovering() {
             return;
         }

@@ -181,10 +181,10 @@ fn request_without_a_majority_times_out_with_the_reason() {
     cluster.away = vec![1, 2];
     cluster.submit(0, WRITE);
     assert_eq!(cluster.wait(989), "");
-    cluster
-        .wait(1)
-        .assert_contains("the other voters have not replied");
+    cluster.wait(1).assert_contains("no reply from n1, n2,");
+    cluster.away.clear();
     cluster.wait(4000);
+    cluster.away = vec![1, 2];
     cluster.submit(0, WRITE);
     assert_eq!(cluster.wait(900), "");
     let error = r#"{"type":"error","in_reply_to":7,"code":0,"text":"the request has not been executed yet, but may still take effect: 1 of 3 votes; 2 are needed"}"#;

@@ -65,8 +65,12 @@ pub fn describe(items: &[Json<'_>], hop: usize) -> String {
 }
 
 /// The items whose contents are not shown: the field that identifies each, and its description.
-const FIXED_DESCRIPTIONS: [(&str, &str); 9] = [
+const FIXED_DESCRIPTIONS: [(&str, &str); 13] = [
+    ("roll", "hello"),
+    ("founders", "the founders"),
+    ("absent", "the absent voters"),
     ("hello", "hello"),
+    ("complete", "hello"),
     ("admit", "a request for admission"),
     ("gaps", "its gaps"),
     ("ping", "ping"),

@@ -251,7 +251,7 @@ fn unchecked_copies_get_a_warning_if_messages_were_dropped() {
 #[test]
 fn the_average_that_explains_a_low_rate_includes_errors() {
     let options = run_options(
-        "test -w lin-kv --virtual --node-count 3 --rate 100 --time-limit 2 --latency 100",
+        "test -w lin-kv --virtual --node-count 3 --rate 100 --time-limit 5 --latency 100",
     );
     simulate(&options, |result, dir| {
         let files = Files::read(dir).unwrap();

@@ -93,12 +93,12 @@ fn a_cluster_sends_digests_only_at_startup_and_only_when_idle() {
         assert!(test.cluster.due().is_none());
         let nodes = test.cluster.nodes();
         assert!(nodes.iter().all(|node| node.poll_timeout().is_none()));
-        // Both ends of a link send a digest, and both reply. An unmeasured link waits 1.25 s. If
-        // the reply takes longer, the leaves look for a backup hub until it arrives, and a second
-        // round trip confirms that the network is slow.
-        let (bound, trips) = if latency * 2 > 1250 { (45, 3) } else { (4, 2) };
+        // Both ends of a link send a digest, and both reply. A late ack then ends the leaf's watch.
+        // An unmeasured link waits 1.25 s. If the reply takes longer, the leaves look for a backup
+        // hub until it arrives, and a second round trip confirms that the network is slow.
+        let (bound, trips) = if latency * 2 > 1250 { (45, 3) } else { (5, 2) };
         assert!(sent.messages() <= bound * 24);
-        assert!(test.last_message <= Instant::ZERO + secs(1) + ms(latency) * 2 * trips);
+        assert!(test.last_message <= Instant::ZERO + ms(2400) + ms(latency) * 2 * trips);
     }
     let mut test = Scenario::standard();
     test.add_load(50, secs(20), 0..25);

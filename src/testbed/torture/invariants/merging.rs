@@ -305,10 +305,17 @@ impl<W: Merging> MergeChecker<W> {
         self.clusters[node] = None;
 
         let voters = self.size.min(MAX_VOTERS);
-        // A vote that is forgotten before any ID exists may elect a second founder.
-        let may_forget_first_vote = self.first_id.is_none() && node < voters;
-        let lacks_first_id = |&voter: &usize| self.clusters[voter] != self.first_id;
-        self.may_form_new_cluster |= may_forget_first_vote || is_majority(voters, lacks_first_id);
+        let lacks_first_id = |voter: &usize| self.clusters[*voter] != self.first_id;
+        let is_forgotten = (0..voters).all(|voter| lacks_first_id(&voter));
+
+        // An old copy holds no roll call, so a majority of them can found a cluster. Before any ID
+        // exists, one forgotten vote is enough.
+        let is_outvoted = self.first_id.is_none() || is_majority(voters, lacks_first_id);
+        self.may_form_new_cluster |= is_forgotten || (self.has_old_copy() && is_outvoted);
+    }
+
+    fn has_old_copy(&self) -> bool {
+        self.voters.has_old_copy || !self.old_copies.is_empty()
     }
 
     /// Forgets the state and the log that a node had in a cluster.

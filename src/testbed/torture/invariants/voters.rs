@@ -168,13 +168,13 @@ pub struct Voters {
     /// committed before the loss.
     owed: BTreeMap<usize, u64>,
     /// Whether an old copy of a journal has been restored, which the manual forbids.
-    has_old_copy: bool,
+    pub has_old_copy: bool,
     /// Whether the manual's conditions for losing nothing have been broken.
     pub is_unprotected: bool,
     /// The term each voter last restored from an old copy. That copy may be the only trace of the
     /// term, so the others may have reused it.
     restored_terms: BTreeMap<usize, u64>,
-    /// Whether a committed entry may have been lost because a majority of voters no longer have it.
+    /// Whether a committed entry may have been lost because too few voters still have it.
     /// If so, the voters no longer have to agree.
     pub is_loss_possible: bool,
     /// Whether a second cluster has formed, with a log of its own. That alone excuses nothing that
@@ -215,7 +215,7 @@ impl Voters {
         if has_discarded_log {
             *previous = VoterLog::default();
             // From now on, excuse a lost entry if the faults have gone beyond what hubcast promises
-            // to survive (`is_unprotected`), and a majority now lacks some committed entry.
+            // to survive (`is_unprotected`), and some committed entry is at risk.
             self.is_loss_possible |= self.is_unprotected && self.is_any_at_risk();
         }
 
@@ -401,8 +401,8 @@ impl Voters {
 
     /// Records that a node lost its memory. `has_copy` is set if the others have everything.
     ///
-    /// The manual promises that nothing is lost while a majority of the voters count. It does not
-    /// matter how many of them store a given entry: one is enough.
+    /// Nothing is lost while a majority of the voters count. Otherwise, an entry lasts as long as
+    /// any voter stores it.
     pub fn handle_memory_loss(&mut self, index: usize, has_copy: bool) {
         self.forget(index);
         if index >= self.count {
@@ -443,8 +443,17 @@ impl Voters {
         Ok(self.counting.insert(index))
     }
 
-    /// Whether a majority lacks any committed entry. It may then carry on without it, while cut off
-    /// from the rest.
+    /// Whether the cluster may carry on without an entry that these voters lack. That takes all of
+    /// them, unless a majority with old copies can take itself for complete.
+    fn are_enough_to_forget(&self, lacks_entry: impl Fn(&usize) -> bool) -> bool {
+        if self.has_old_copy {
+            is_majority(self.count, lacks_entry)
+        } else {
+            (0..self.count).all(|voter| lacks_entry(&voter))
+        }
+    }
+
+    /// Whether the cluster may carry on without any committed entry.
     fn is_any_at_risk(&self) -> bool {
         // An entry that was compacted in the turn that committed it left only its state behind.
         let last_commit = self
@@ -452,13 +461,13 @@ impl Voters {
             .last_key_value()
             .map_or(0, |(commit, _)| *commit);
         let is_short = |voter: &usize| self.logs.get(voter).map_or(0, VoterLog::end) < last_commit;
-        if is_majority(self.count, is_short) {
+        if self.are_enough_to_forget(is_short) {
             return true;
         }
 
         self.committed.iter().any(|(&at, entry)| {
             let lacks_entry = |&voter: &usize| !self.stores(voter, at, entry);
-            is_majority(self.count, lacks_entry)
+            self.are_enough_to_forget(lacks_entry)
         })
     }
 }
