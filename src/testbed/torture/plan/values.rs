@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 
 use hubcast::json::Json;
-use hubcast::workload::Name;
 
 use super::Plan;
 use super::draw::pick;
@@ -125,7 +124,7 @@ impl Substitutes {
 impl Plan {
     /// Whether the wall clock decides between two values of a key, and all clocks are right.
     pub fn is_later_write_sure_to_win(&self) -> bool {
-        self.config.workload == Name::Txn && !self.has_clocks_set_back()
+        self.config.workload.reads_wall_clock() && !self.has_clocks_set_back()
     }
 
     /// Mixes other JSON values into most plans for a set, and a few large ones into some of those.
