@@ -209,7 +209,8 @@ impl ReplicaGroup {
             }
             Input::Forget => node.restart(Replica::new(voters, voter, epoch), Vec::new()),
             Input::Wipe => {
-                node.restart(Replica::new(voters, voter, epoch), Vec::new());
+                // Hearing the ID may have given its last process the incarnation `epoch`.
+                node.restart(Replica::new(voters, voter, epoch + 1_000_000), Vec::new());
                 node.replica.set_founding(Founding::Proposing(97));
             }
             Input::Rewind => node.restart(Replica::new(voters, voter, epoch / 1000), Vec::new()),
