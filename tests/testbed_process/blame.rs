@@ -160,3 +160,40 @@ fn a_starved_testbed_does_not_blame_the_node() {
     stdout.assert_contains("\nINCONCLUSIVE: ");
     stdout.assert_lacks("FAIL");
 }
+
+#[test]
+fn a_death_is_excused_only_if_the_machine_rejected_a_write() {
+    let full_node = format!("exec {} \"$@\"", quote(env!("CARGO_BIN_EXE_hubcast")));
+    for (script, cause) in [
+        ("exec head -c 9999999 /dev/zero >journal", Some("ulimit -f")),
+        ("head -c 9999999 /dev/zero >journal", Some("ulimit -f")),
+        (&full_node, Some("file/data: Not a directory")),
+        ("echo No space left on device >&2; exit 1", None),
+        ("exit 3", None),
+    ] {
+        let dir = empty_dir("rejected-write");
+        fs::write(dir.join("file"), "").unwrap();
+        let node = write_node("rejected-write", script);
+        let data = if script == full_node {
+            "file/data"
+        } else {
+            "data"
+        };
+        let args = format!("test -w echo --node-count 1 --bin {node} -- --data-dir {data}");
+
+        let screen = run_command(1, testbed_with_ulimit(&dir, "-f 9000", &args)).printed();
+        assert_eq!(screen.contains("FAIL"), cause.is_none(), "{screen}");
+        screen
+            .unwrapped()
+            .assert_contains(cause.unwrap_or("n0 died"));
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_node_that_reads_nothing_is_told_only_that() {
+    let args = format!("challenges 1 --bin {}", write_node("no-loop", "exit 0"));
+    let screen = run(1, "no-loop", &args).printed().unwrapped();
+    screen.assert_contains("it read nothing from its stdin");
+    screen.assert_lacks("&");
+}

@@ -382,12 +382,39 @@ for i in $(seq 45); do printf '\tat jepsen.core.invoke(core.clj:1)\n'; done; exi
         "runs/maelstrom/maelstrom.log",
     ]);
     read("jvm-crash/target/runs/maelstrom/results.json").assert_contains(r#""verdict":"FAIL""#);
-    let error = r#":workload {:valid? :unknown, :error "java.lang.OutOfMemoryError: heap", "#;
-    let threw = MAELSTROM
-        .replace(":workload {", error)
-        .replace("\n :valid? true", "\n :valid? :unknown");
-    let stdout = run_on_stub(1, "jvm-threw", "efficient", &threw).stdout;
-    stdout.assert_contains("checker threw java.lang.OutOfMemoryError");
+}
+
+#[test]
+fn a_checkers_exception_fails_a_node_only_if_it_may_be_the_cause() {
+    let thrown =
+        |name| format!(r#":valid? :unknown, :error {{:via [{{:type {name}}}], :cause "{name}"}}"#);
+    let (memory, assertion) = (thrown("OutOfMemoryError"), thrown("AssertionError"));
+    let plot = format!(
+        ":perf {{:valid? :unknown, :rate-graph {{{}}}}}",
+        thrown("gnuplot")
+    );
+    let results = |workload: &str, others: &str| {
+        MAELSTROM
+            .replace(":workload {", &format!("{others} :workload {{{workload}, "))
+            .replace("\n :valid? true", "\n :valid? :unknown")
+    };
+    let alone =
+        |error| format!("mkdir -p store/latest; echo '{{{error}}}' >store/latest/results.edn");
+
+    let valid = results(":valid? true", &plot);
+    for (script, cause, has_failed) in [
+        (valid.clone(), "gnuplot", false),
+        (valid.replace("1.72", "99.5"), "99.5", true),
+        (results(":valid? false, :lost (7)", &plot), "lost [7]", true),
+        (results(&memory, ""), "OutOfMemoryError", false),
+        (results(&assertion, &plot), "AssertionError", true),
+        (alone(&memory), "OutOfMemoryError", false),
+        (alone(&assertion), "AssertionError", true),
+    ] {
+        let screen = run_on_stub(1, "jvm-threw", "challenges 3d", &script).printed();
+        screen.unwrapped().assert_contains(cause);
+        assert_eq!(screen.contains("FAIL"), has_failed, "{screen}");
+    }
 }
 
 #[test]
@@ -461,7 +488,7 @@ fn a_valid_run_on_maelstrom_that_proves_too_little_fails() {
 fn a_reply_that_maelstrom_rejects_is_shown_as_json() {
     let message = r"... but instead received\n\n{:a nil}\n\nThis is malformed because:\n\n{:a disallowed-key, :type missing-required-key}";
     let operation = format!(r#"{{:f :broadcast, :error "", :exception {{:cause "{message}"}}}}"#);
-    let crash = format!("printf '{message}'; exit 255");
+    let crash = format!("echo \"Here's why:\"; printf '{message}'; exit 255");
     for (status, script) in [(0, stub_with_history(999, &operation)), (1, crash)] {
         let output = run_on_stub(status, "jvm-rejected", "partition", &script).printed();
         output.unwrapped().assert_contains(
@@ -525,10 +552,23 @@ fn trace_and_picture_point_to_maelstroms_own_files() {
 
 #[test]
 fn a_challenge_fails_only_if_the_node_made_maelstrom_end_early() {
-    for (log, has_failed) in [(":type :rpc-error", true), ("No space left", false)] {
-        let script = format!("echo {log}; exit 1");
+    // Maelstrom's fifth argument is the node's program.
+    let start = |program, error| format!(r#"Here's why: Cannot run program "{program}": {error}"#);
+    for (log, has_failed) in [
+        ("Here's why: {:type :rpc-error}".into(), true),
+        (start("$5", "error=8, Exec format error"), true),
+        (start("$5", "Exec failed, error: 2 (No such file)"), true),
+        (start("$5", "error=24, Too many open files"), false),
+        (start("git", "error=2, No such file"), false),
+        ("Here's why: No space left".into(), false),
+        (
+            "Here's why: oops\nWARN [1] {:type :rpc-error}".into(),
+            false,
+        ),
+        ("Process 1 crashed {:type :rpc-error}".into(), false),
+    ] {
+        let script = format!("cat <<END\n{log}\nEND\nexit 255");
         let screen = run_on_stub(1, "maelstrom-ends", "challenges 1", &script).printed();
-        screen.assert_contains(log);
         assert_eq!(screen.contains("FAIL"), has_failed, "{screen}");
     }
 }

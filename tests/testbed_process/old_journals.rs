@@ -2,31 +2,39 @@
 
 use crate::*;
 
-const WARNING: &str = "d holds journals from an earlier run";
-
 #[test]
-fn warns_about_old_journals_before_a_run_and_after_a_failure() {
+fn a_run_on_old_journals_is_rejected_and_they_are_kept() {
     let dir = empty_dir("old-journals");
-    // With this seed, the first request is an add. A slow node may get no other.
-    let args = "test -w g-counter --node-count 1 --time-limit 1 --rate 30 --quiet 1 --test-count 2 \
-                --seed 2 -- --data-dir=d";
-    let stdout = output(testbed(&dir, args)).stdout;
-    stdout.assert_contains("run 2 of 2");
-    let (first, second) = stdout.split_once("run 2 of 2").unwrap();
-    second.assert_contains("FAIL");
-    let (before, after) = second.split_once("messages per operation").unwrap();
-    first.assert_lacks(WARNING);
-    before.assert_contains(WARNING);
-    after.assert_contains(WARNING);
-    read("old-journals/target/runs/test-g-counter/report.html").assert_contains(WARNING);
-    assert!(dir.join("d/n0.journal").exists());
+    let test = "test -w g-counter --node-count 1 --time-limit 1 --rate 30 --quiet 1";
+    run_command(0, testbed(&dir, &format!("{test} -- --data-dir=d")));
+    let journal = read("old-journals/d/n0.journal");
+
+    let hubcast = quote(env!("CARGO_BIN_EXE_hubcast"));
+    for args in [
+        format!("{test} -- --data-dir=d"),
+        format!("{test} -- --data-dir new --data-dir d"),
+        format!("trace --bin {hubcast} -- --data-dir d"),
+        format!("challenges 4 --bin {hubcast} -- --data-dir d"),
+    ] {
+        let screen = run_command(2, testbed(&dir, &args)).printed();
+        screen.assert_contains("d holds journals from an earlier run");
+        screen.assert_lacks("FAIL");
+    }
+    assert_eq!(read("old-journals/d/n0.journal"), journal);
 }
 
 #[test]
 fn a_wipe_keeps_the_old_journal_under_another_name() {
     let dir = empty_dir("stale-journal");
     let args = "test -w lin-kv --node-count 3 --concurrency 2n --time-limit 2 --rate 10 --quiet 1";
-    let run = |data_dir| output(testbed(&dir, &format!("{args} -- --data-dir {data_dir}")));
+    // The testbed would reject a used directory, so a script hides it.
+    let hubcast = quote(env!("CARGO_BIN_EXE_hubcast"));
+    let script = format!(
+        "exec {hubcast} --workload lin-kv --data-dir {}/$1",
+        quote(&dir)
+    );
+    let node = write_node("stale-journal", &script);
+    let run = |data_dir| output(testbed(&dir, &format!("{args} --bin {node} -- {data_dir}")));
     run("old");
     run("new");
     fs::copy(dir.join("old/n2.journal"), dir.join("new/n2.journal")).unwrap();

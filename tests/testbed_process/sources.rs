@@ -284,6 +284,24 @@ fn a_missing_source_is_missing_whatever_the_options() {
 }
 
 #[test]
+fn a_source_is_not_blamed_if_rustc_finds_no_error_in_it() {
+    let dir = empty_dir("rustc-trouble");
+    fs::write(dir.join("node.rs"), "fn main() {}").unwrap();
+    for (rustc, cause) in [
+        ("kill -KILL $$", "SIGKILL"),
+        ("kill -XFSZ $$", "ulimit -f"),
+        ("echo 'error: no linker' >&2; exit 1", "no linker"),
+    ] {
+        write_script(&dir.join("rustc"), rustc);
+        let mut command = testbed_with_ulimit(&dir, "-f 9000", "trace --bin node.rs");
+        let path = format!("{}:/bin:/usr/bin", dir.display());
+        let stderr = run_command(2, command.env("PATH", path)).stderr.unwrapped();
+        stderr.assert_contains(cause);
+        stderr.assert_lacks("crates");
+    }
+}
+
+#[test]
 fn a_source_that_cannot_be_compiled_is_a_usage_error() {
     let home = Home::new("errors");
     let mut without_rustc = home.command("trace --bin src/star.rs");

@@ -14,6 +14,7 @@
 //! | [`program`] | whether `--bin` names one of this project's nodes; [`compiler`] builds a source |
 //! | [`intake`] | how far a process has read its stdin |
 //! | [`file_limit`], [`memory_limit`] | what `ulimit -n` and `ulimit -v` mean for a run |
+//! | [`storage`] | whether a full disk, `ulimit -f` or `noexec` has stopped a program |
 //! | [`poll`], [`pollfd`], [`procfs`], [`rlimit`] | access to pipes, `/proc` and resource limits |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
@@ -42,6 +43,7 @@ pub mod sans_io;
 pub mod signals;
 pub mod simulation;
 pub mod stalls;
+pub mod storage;
 
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -20,13 +20,23 @@ const MAX_QUOTED: usize = 6;
 /// The words that precede, in Maelstrom's log, the exception that ended the run.
 const FATAL_MARKER: &str = "Here's why:";
 
-/// Parts of the exceptions for a program that cannot be started, or that rejects its setup.
-const PROGRAMS_FAULTS: [&str; 3] = ["Cannot run program", ":rpc-error", "Expected an init_ok"];
+/// How the entries of Maelstrom's log begin.
+const LOG_LEVELS: [&str; 3] = ["\nINFO [", "\nWARN [", "\nERROR ["];
+
+/// Parts of the exceptions that quote a node's reply to `init` or `topology`.
+const SETUP_REPLIES: [&str; 2] = [":type :rpc-error", "Expected an init_ok"];
+
+/// The errors of `exec` that are about the file: `ENOENT`, `ENOEXEC`, `EACCES`, and macOS's
+/// `EBADEXEC`, `EBADARCH` and `EBADMACHO`.
+const FILE_ERRORS: [&str; 6] = ["2", "8", "13", "85", "86", "88"];
 
 /// Explains why Maelstrom exited without usable results, from its `log`, which is stored at `path`.
 /// `what` completes the sentence "Maelstrom ...", as in "produced no results".
+///
+/// The failure counts against `program` only if Maelstrom reports what that program did.
 pub fn describe(
     options: &Options,
+    program: &Path,
     what: &str,
     status: ExitStatus,
     log: &str,
@@ -41,7 +51,7 @@ pub fn describe(
     let dir = path.parent().unwrap_or(path);
     let mut failure = match find_crashed_node(options, log, dir) {
         Some(crash) => crash,
-        None => describe_fatal_error(log, &format!("{what} ({status})")),
+        None => describe_fatal_error(program, log, &format!("{what} ({status})")),
     };
 
     for warning in unread::describe_unread_nodes(log, &options.node_ids()) {
@@ -53,11 +63,10 @@ pub fn describe(
 
 /// Says what ended a run in which no node crashed: a reply that Maelstrom rejected, a missing
 /// reply, or else whatever its log says. `ending` completes the sentence "Maelstrom ...".
-fn describe_fatal_error(log: &str, ending: &str) -> Failure {
+fn describe_fatal_error(program: &Path, log: &str, ending: &str) -> Failure {
     let blame_program = |text| Failure::new(text).with_kind(FailureKind::BadProgram);
 
-    // Skip the earlier exceptions. A reply that is rejected during the load does not end the run.
-    let fatal = log.rsplit_once(FATAL_MARKER).map_or(log, |(_, why)| why);
+    let fatal = find_fatal_exception(log).unwrap_or_default();
     if let Some(reply) = rejected::describe_in_text(fatal) {
         return blame_program(format!("{reply}; it {ending}"));
     }
@@ -74,11 +83,35 @@ fn describe_fatal_error(log: &str, ending: &str) -> Failure {
         text += &format!("\n  {}", abridge(line));
     }
 
-    if PROGRAMS_FAULTS.iter().any(|part| fatal.contains(part)) {
+    if SETUP_REPLIES.iter().any(|part| fatal.contains(part)) || is_unrunnable(program, fatal) {
         blame_program(text)
     } else {
         Failure::new(text)
     }
+}
+
+/// The exception that ended the run, with its stack trace. Any other was survived, such as one for
+/// a reply during the load. A JVM that was killed reports none.
+fn find_fatal_exception(log: &str) -> Option<&str> {
+    let (_, rest) = log.rsplit_once(FATAL_MARKER)?;
+    let next_entry = LOG_LEVELS.iter().filter_map(|level| rest.find(level)).min();
+    Some(&rest[..next_entry.unwrap_or(rest.len())])
+}
+
+/// Whether an exception says that `program` cannot be run because of its file. Jepsen also runs
+/// other programs, and the machine may be out of files or processes.
+fn is_unrunnable(program: &Path, exception: &str) -> bool {
+    // Java says `Cannot run program "/a/b" (in directory "/tmp"): error=8, Exec format error`.
+    let read = || {
+        let (_, rest) = exception.split_once("Cannot run program \"")?;
+        let (name, rest) = rest.lines().next()?.split_once('"')?;
+        let (_, error) = rest.split_once("error=").or(rest.split_once("error: "))?;
+        let number = error.split([',', ' ']).next()?;
+
+        let is_same = Path::new(name).canonicalize().ok()? == program.canonicalize().ok()?;
+        Some(is_same && FILE_ERRORS.contains(&number))
+    };
+    read() == Some(true)
 }
 
 /// The first lines of the fatal exception, or else the last lines of the log, without stack frames.
@@ -142,5 +175,10 @@ fn find_crashed_node(options: &Options, log: &str, dir: &Path) -> Option<Failure
     if let Some(message) = diagnosis.last_echo() {
         text += &format!("\nthe last message that it logged: {message}");
     }
-    Some(Failure::of(node, text))
+
+    let output = format!("exit status {status}\n{}", diagnosis.tail());
+    Some(match options.find_write_failure(name, &output) {
+        Some(own) => Failure::new(format!("{own}\n{text}")),
+        None => Failure::of(node, text),
+    })
 }
