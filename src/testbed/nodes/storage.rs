@@ -44,8 +44,8 @@ pub fn may_execute(path: &Path) -> bool {
 
 /// Says why a program could not write a file, given its exit status and stderr as `output`.
 ///
-/// A program's word is not enough. Returns `None` unless `ulimit -f` is set, or the testbed gets
-/// the same error in one of `dirs`.
+/// A program's word is not enough. Returns `None` unless `ulimit -f` is set, or the testbed
+/// cannot write in one of `dirs` either.
 pub fn find_write_error(output: &str, dirs: &[&Path]) -> Option<String> {
     let output = output.to_lowercase();
     let limit = Resource::FileSize.limits().map_or(UNLIMITED, |it| it.soft);
@@ -58,15 +58,14 @@ pub fn find_write_error(output: &str, dirs: &[&Path]) -> Option<String> {
         let words = error.split(" (").next().unwrap_or(&error);
         output.contains(&words.to_lowercase())
     };
-    let reported = Vec::from_iter(WRITE_ERRORS.into_iter().filter(is_reported));
-    if reported.is_empty() {
+    if !WRITE_ERRORS.iter().any(is_reported) {
         return None;
     }
 
     dirs.iter().find_map(|dir| {
         let error = try_writing(dir, TRIAL_SIZE.min(limit)).err()?;
-        let is_same = reported.contains(&error.raw_os_error()?);
-        is_same.then(|| format!("{}: {error}", dir.display()))
+        let is_rejected = WRITE_ERRORS.contains(&error.raw_os_error()?);
+        is_rejected.then(|| format!("{}: {error}", dir.display()))
     })
 }
 
