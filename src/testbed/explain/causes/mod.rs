@@ -123,6 +123,8 @@ pub struct Cause {
     pub why: String,
     pub kind: FindingKind,
     pub is_hang: bool,
+    /// Whether only some requests to a node timed out, which explains no other failure.
+    pub is_setback: bool,
     /// The first of the [`Explanation::nodes`].
     pub node: Option<usize>,
     basis: Basis,
@@ -252,7 +254,8 @@ pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Explanation> {
 
 /// Finds up to [`MAX_CAUSES`] causes of a failed run, or none if the recording is truncated. First
 /// come failures that prove a bug, because correct nodes would not show them even on a slow
-/// machine. Then come unresponsive nodes, and then the most frequent failures of items.
+/// machine. Then come nodes that fell silent, the most frequent failures of items, and last the
+/// [setbacks](Cause::is_setback).
 ///
 /// `items` are the ones that the checker flagged; the list may be empty if they are not at hand.
 /// `command` is the `trace` command line, to which each cause appends its item.
@@ -266,6 +269,9 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     let silences = silences.into_iter().map(|silence| silence.explanation);
     let name_others = |nodes: &[String]| format!(" (likewise {})", list(&nodes[1..]));
     let mut found = group_by_failure(silences, command, name_others);
+    for cause in &mut found {
+        cause.is_setback = !has_total_silence;
+    }
 
     if has_total_silence {
         // A silent node could account for anything that is missing, but not for a wrong reply.
@@ -275,10 +281,10 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     }
 
     // An unknown cause only shows what the nodes saw, so drop those if there is a known cause.
-    if found.iter().any(Cause::is_known) {
+    if found.iter().any(|it| it.is_known() && !it.is_setback) {
         found.retain(Cause::is_known);
     }
-    found.sort_by_key(|cause| cause.kind.may_be_slowness());
+    found.sort_by_key(|cause| (cause.is_setback, cause.kind.may_be_slowness()));
     found.truncate(MAX_CAUSES);
     found
 }
@@ -409,6 +415,7 @@ impl Cause {
             timeline: Some(explanation.timeline()),
             command,
             is_hang: explanation.is_hang,
+            is_setback: false,
             node: explanation.nodes.first().copied(),
             item: explanation.item,
             title: explanation.title,

@@ -3,11 +3,13 @@
 //!
 //! An item is an operation's position in the history, counted from 1: `op12`.
 
+use hubcast::json::Json;
+
 use super::Explanation;
 use super::replay::replay_until;
 use super::timeline::{Exchanges, Focus};
 use super::witness::{outcome, unquoted};
-use crate::recording::reader::{Completion, Recorded};
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::workloads::{CheckId, Mark};
 
 /// The prefix of these items' names.
@@ -36,9 +38,9 @@ pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
 }
 
 /// Shows the messages around the operation that `item` names, or returns `None` if there is no such
-/// operation. The checker does not say what the operation conflicts with, so the latest successful
-/// operations on its key are shown too: one of a different type, one of the same type on another
-/// node, and one of the same type on the same node.
+/// operation. The checker does not say what it conflicts with, so the latest successful operations
+/// of its type are shown too, on its node and on another. So is the latest of another type on its
+/// key, if it has one.
 pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     let number: usize = item.strip_prefix(PREFIX)?.parse().ok()?;
     let trigger = run.operations.get(number.checked_sub(1)?)?;
@@ -51,18 +53,45 @@ pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     };
 
     let operations = [
-        earlier().rfind(|it| it.kind != trigger.kind),
+        earlier().rfind(|it| it.kind != trigger.kind && key.is_some()),
         earlier().rfind(|it| it.kind == trigger.kind && it.node != trigger.node),
         earlier().rfind(|it| it.kind == trigger.kind && it.node == trigger.node),
         Some(trigger),
     ];
     let mut focus = Focus::on(operations.into_iter().flatten().collect());
     focus.keys.extend(key.map(unquoted));
+
+    let exchanges = Exchanges::new(run);
+    focus
+        .messages
+        .extend(find_unlisted_commit(&exchanges, trigger));
     Some(Explanation {
         item: item.into(),
         title: format!("operation {number} ({})", trigger.kind),
         failure: Some("broke a rule"),
         conclusion: format!("{}.", outcome(run, trigger)),
-        ..Explanation::around(&Exchanges::new(run), &focus)
+        ..Explanation::around(&exchanges, &focus)
     })
+}
+
+/// The last commit that was acknowledged before a `list_committed_offsets` began, and has a higher
+/// offset than that listed for one of its keys.
+fn find_unlisted_commit(exchanges: &Exchanges<'_>, list: &Operation<'_>) -> Option<usize> {
+    let messages = &exchanges.run.messages;
+    let (keys, listed) = (list.request.get("keys")?, list.answer.get("listed")?);
+    let keys = Vec::from_iter(keys.as_array()?.iter().map(unquoted));
+    let is_unlisted = |&commit: &usize| {
+        let body = messages[commit].body.load();
+        let offset = |offsets: &Json<'_>, key| offsets.get(key)?.as_int();
+        let is_lower =
+            |key| offset(listed, key) < body.get("offsets").and_then(|it| offset(it, key));
+        keys.iter().map(String::as_str).any(is_lower)
+    };
+
+    (0..messages.partition_point(|it| it.sent < list.begun))
+        .rev()
+        .filter(|&index| messages[index].kind() == "commit_offsets_ok")
+        .filter(|&index| !messages[index].is_between_servers())
+        .filter_map(|reply| exchanges.request(reply))
+        .find(is_unlisted)
 }

@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use hubcast::gossip::WAITED_IF_LATE;
 use hubcast::json::Json;
 
 use super::Focus;
@@ -60,10 +59,7 @@ pub fn mentions(value: &Json<'_>, words: &[String]) -> bool {
 pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
     let mut fields = String::new();
     for (name, value) in content(body) {
-        let field = match (&**name, value.as_int()) {
-            ("waited", Some(waited)) if waited as u64 == WAITED_IF_LATE => " waited=late".into(),
-            _ => format!(" {}={}", clip(name), shorten_json(value, focus)),
-        };
+        let field = format!(" {}={}", clip(name), shorten_json(value, focus));
         if !fields.is_empty() && fields.len() + field.len() > MAX_FIELDS {
             return fields + " ...";
         }

@@ -1,7 +1,6 @@
 use super::*;
 use crate::explain::causes::tests::sample::Sample;
 use crate::test_text::Text;
-use hubcast::json::Json;
 
 const READ: &str = r#""op":"read","key":7"#;
 
@@ -44,6 +43,14 @@ fn a_long_reply_is_shown_with_the_field_that_the_node_sent() {
         ("txn", "txn", r#""txn":[],"shown":[7]"#, "txn=[7]"),
         ("broadcast", "read", r#""ranges":[[7,7]]"#, "messages=[7]"),
         ("add", "read", r#""ranges":[[7,7]]"#, "value=[7]"),
+        (
+            "broadcast",
+            "read",
+            r#""ranges":[[7,8]]"#,
+            "messages=[7,8] (sorted)",
+        ),
+        ("broadcast", "read", r#""ranges":[]"#, "messages=(1 item)"),
+        ("broadcast", "read", "", "count=1"),
     ] {
         let mut sample = Sample::new(&["n0"]);
         sample.add_op([1, 2], (1, "n0"), &format!(r#""op":"{write}""#), "");
@@ -163,12 +170,6 @@ fn flags_a_blind_overwrite_of_a_concurrent_write() {
     let text = timeline_of_writes("2");
     text.assert_contains("value=3");
     text.assert_lacks("replaces");
-}
-
-#[test]
-fn the_marker_for_late_items_is_a_word() {
-    let body = Json::parse(br#"{"waited":4294967296,"held":4294967296}"#).unwrap();
-    body::describe(&body, &Focus::default()).assert_starts_with(" waited=late held=4294967296");
 }
 
 #[test]

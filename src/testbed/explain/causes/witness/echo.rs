@@ -50,8 +50,6 @@ impl<'a> Items<'a> for Echoes<'a> {
         let Some(found) = self.wrong.get(&echo.begun) else {
             return Ok(Witness::new(title, outcome(self.run, echo), vec![echo]));
         };
-        let mut witness = Witness::from_contradiction(self.run, title, found);
-        witness.add_context(echoes[..index].iter().rfind(|each| each.node == echo.node));
-        Ok(witness)
+        Ok(Witness::from_contradiction(self.run, title, found))
     }
 }

@@ -4,15 +4,12 @@ use std::collections::BTreeMap;
 
 use super::{Items, Witness, unquoted};
 use crate::explain::causes::timeline::Exchanges;
-use crate::recording::reader::{Completion, Message, Operation, Recorded};
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::support::words::{abridge, times};
 use crate::workloads::Problems;
 
 /// Above this, a 64-bit float cannot represent every integer.
 const MAX_EXACT_FLOAT: f64 = (1_u64 << 53) as f64;
-
-/// How many of a run's first messages are examined to tell whether its nodes coordinate.
-const SAMPLE_MESSAGES: usize = 1000;
 
 pub struct Ids<'a> {
     run: &'a Recorded<'a>,
@@ -60,21 +57,6 @@ impl<'a> Ids<'a> {
             problems,
         }
     }
-
-    /// Adds the requests to the same node just before and after `operation`, whose ids show the
-    /// node's pattern. If the nodes coordinate, their messages need the timeline's rows instead.
-    fn add_neighbours(&self, witness: &mut Witness<'a>, operation: &Operation<'_>) {
-        let mut sample = self.run.messages.iter().take(SAMPLE_MESSAGES);
-        if sample.any(Message::is_between_servers) {
-            return;
-        }
-
-        let operations = &self.run.operations;
-        let at = operations.partition_point(|each| each.begun < operation.begun);
-        let is_on_same_node = |each: &&Operation<'_>| each.node == operation.node;
-        witness.add_context(operations[..at].iter().rfind(is_on_same_node));
-        witness.add_context(operations[at..].iter().skip(1).find(is_on_same_node));
-    }
 }
 
 impl<'a> Items<'a> for Ids<'a> {
@@ -105,13 +87,10 @@ impl<'a> Items<'a> for Ids<'a> {
         witness.focus.facts = vec![format!("This id was returned {}.", times(duplicate.count))];
         witness.focus.values.push(id.into());
 
-        if let Some(&repetition) = witness.focus.operations.last() {
-            // The node's previous and next requests can show the pattern of its ids.
-            self.add_neighbours(&mut witness, repetition);
-            if may_be_rounded(repetition, id) {
-                let fact = "This id is above 2^53, where a 64-bit float cannot hold every integer.";
-                witness.focus.facts.push(fact.into());
-            }
+        let repetition = witness.focus.operations.last();
+        if repetition.is_some_and(|it| may_be_rounded(it, id)) {
+            let fact = "This id is above 2^53, where a 64-bit float cannot hold every integer.";
+            witness.focus.facts.push(fact.into());
         }
         Ok(witness)
     }

@@ -22,8 +22,6 @@ pub struct Logs<'a> {
     run: &'a Recorded<'a>,
     /// The sends to each key, by start time.
     sends: BTreeMap<String, Vec<&'a Operation<'a>>>,
-    /// The sends of each message to any key, by start time.
-    by_message: BTreeMap<Option<i64>, Vec<&'a Operation<'a>>>,
     /// Each message's first contradiction, ordered by [`rank`].
     anomalies: BTreeMap<String, Contradiction>,
 }
@@ -148,11 +146,9 @@ fn describe_offsets(key: &str, sends: &[&Operation<'_>]) -> String {
 impl<'a> Logs<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Logs<'a> {
         let mut sends: BTreeMap<String, Vec<_>> = BTreeMap::new();
-        let mut by_message: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for send in run.operations.iter().filter(|each| each.kind == "send") {
             if let Some(key) = send.request.get("key") {
                 sends.entry(unquoted(key)).or_default().push(send);
-                by_message.entry(message_of(send)).or_default().push(send);
             }
         }
         let mut found: Vec<&Contradiction> = problems.contradictions().iter().collect();
@@ -162,7 +158,6 @@ impl<'a> Logs<'a> {
         Logs {
             run,
             sends,
-            by_message,
             anomalies: anomalies.collect(),
         }
     }
@@ -221,20 +216,14 @@ impl<'a> Logs<'a> {
         let message: i64 = message.parse().ok()?;
         let sends = self.sends.get(key)?;
         let has_message = |send: &&Operation<'_>| message_of(send) == Some(message);
-        let position = sends.iter().position(has_message)?;
+        let send = sends.iter().copied().find(has_message)?;
 
         let title = format!("message {message} of key {key}");
         let mut witness = match self.anomalies.get(item) {
             Some(found) => Witness::from_contradiction(self.run, title, found),
-            None => self.follow(title, key, sends[position]),
+            None => self.follow(title, key, send),
         };
 
-        // A lost message may have been overwritten by another send to its key, so also show the
-        // previous send, or else the next.
-        if let Some(AnomalyKind::LostMessage | AnomalyKind::UnseenMessage) = witness.anomaly {
-            let (previous, next) = (sends[..position].last(), sends.get(position + 1));
-            witness.add_context(previous.or(next).copied());
-        }
         let has_offsets = || sends.iter().any(|send| offset_of(send).is_some());
         if witness.anomaly.is_some() && has_offsets() {
             witness.focus.facts.push(describe_offsets(key, sends));
@@ -258,14 +247,6 @@ impl<'a> Logs<'a> {
     ) -> Witness<'a> {
         let title = format!("message {message} of key {key}");
         let mut witness = Witness::from_contradiction(self.run, title, found);
-
-        // Show the last send to this key, and the last send of this number to any key.
-        let same_message = self.by_message.get(&message.parse().ok());
-        for sends in [self.sends.get(key), same_message].into_iter().flatten() {
-            let earlier = sends.partition_point(|send| send.begun < found.operations[0].begun);
-            witness.add_context(sends[..earlier].last().copied());
-        }
-
         witness.focus.keys.push(key.into());
         witness.focus.values.push(message.into());
         witness

@@ -41,6 +41,37 @@ fn find_update_before<'a>(
         .max_by_key(|each| each.ended)
 }
 
+/// The last update in `history` that got a definite error, but would explain the value that the
+/// impossible `operation` found, had it happened. `previous` is the last successful update before.
+fn find_rejected_source<'a>(
+    history: &[&'a Operation<'a>],
+    operation: &'a Operation<'a>,
+    previous: Option<&Operation<'_>>,
+) -> Option<&'a Operation<'a>> {
+    let found = operation.request.get("from");
+    let found = found.or(operation.answer.get("shown"))?;
+    let is_recent = |it: &Operation<'_>| {
+        previous.is_none_or(|previous| it.ended.is_none_or(|end| end > previous.begun))
+    };
+    let earlier = history.iter().filter(|it| Some(it.begun) < operation.ended);
+    let (rejected, others): (Vec<&Operation<'_>>, Vec<_>) =
+        earlier.partition(|it| it.outcome == Completion::Failed);
+
+    // An old update has been overwritten, unless nothing else ever stored the value. And a `cas`
+    // from a value that the key did not hold was rightly rejected.
+    let has_other_source = others.iter().any(|it| new_value(it) == Some(found));
+    let may_have_held = |value| {
+        let mut updates = others.iter().filter(|it| is_recent(it));
+        updates.any(|it| new_value(it) == Some(value))
+    };
+    rejected
+        .iter()
+        .copied()
+        .filter(|it| new_value(it) == Some(found) && (is_recent(it) || !has_other_source))
+        .filter(|it| it.request.get("from").is_none_or(may_have_held))
+        .max_by_key(|it| (it.kind == "write", it.begun))
+}
+
 impl<'a> Keys<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Keys<'a> {
         let mut operations: BTreeMap<i64, Vec<_>> = BTreeMap::new();
@@ -102,7 +133,11 @@ impl<'a> Items<'a> for Keys<'a> {
         let shown = &mut witness.focus.operations;
         shown.drain(..shown.len().saturating_sub(MAX_OPERATIONS));
         if let Some(&last) = shown.last() {
-            witness.add_context(find_update_before(history, last));
+            let previous = find_update_before(history, last);
+            witness.add_context(previous);
+            if witness.anomaly.is_some() {
+                witness.add_context(find_rejected_source(history, last, previous));
+            }
         }
 
         // The timeline should prefer messages about this key and the values written to it.

@@ -58,10 +58,23 @@ fn a_wrong_sum_is_shown_with_the_first_bad_update() {
 }
 
 #[test]
-fn either_of_two_equal_increments_may_be_the_lost_one() {
-    let mut sample = record_increments(&[(10, 0, 1, 1), (1000, 1, 8, 9), (2000, 1, 8, 9)]);
-    sample.add_op([3000, 3010], (0, "n0"), READ, r#""value":9"#);
-    assert_shows(&sample.explain(None), &["at 1.001 s", "at 2.001 s"]);
+fn a_low_sum_is_shown_with_dropped_messages_and_no_increment() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    for (at, node, delta) in [
+        (10, "n1", 4),
+        (100, "n1", 1),
+        (200, "n1", 2),
+        (300, "n0", 3),
+    ] {
+        let add = format!(r#""op":"add","delta":{delta}"#);
+        sample.add_op([at, at + 1], (1, node), &add, "");
+    }
+    sample.drop(202, "n1", "n0", r#""type":"total","total":7"#);
+    sample.add_op([900, 910], (0, "n0"), READ, r#""value":7"#);
+
+    let text = sample.explain(None).timeline().text(200);
+    text.assert_contains("total=7  (DROPPED");
+    text.assert_lacks("c1 -> n0");
 }
 
 #[test]
@@ -103,7 +116,6 @@ fn a_wrong_read_is_named_once_and_not_before_other_messages() {
     sample.add_op([900, 910], (0, "n0"), READ, r#""value":0"#);
     let explanation = sample.explain(None);
 
-    assert_eq!(explanation.word.as_deref(), Some("2"));
     assert_eq!(explanation.timeline().rows, explanation.sentences);
     assert_eq!(explanation.title, "n0's final read");
 
@@ -155,129 +167,82 @@ fn explain_high_sum(sum: i64) -> Explanation {
 
 #[test]
 fn a_high_sum_is_not_put_down_to_a_lost_update() {
-    let has_note = |it: &Explanation| {
-        it.sentences
-            .iter()
-            .any(|row| row.words.contains("replaces"))
-    };
-
-    let overwritten = explain_high_sum(1);
-    assert_shows(&overwritten, &["seq-kv -> n0  read_ok value=1"]);
-    assert!(!has_note(&overwritten));
-
-    let raised = explain_high_sum(20);
-    assert_shows(&raised, &["n0 -> seq-kv  write", "n1 -> seq-kv  write"]);
-    assert!(!has_note(&raised));
-}
-
-/// Explains a final read of `sum`. n0 acknowledges +1 and +2, ignores +4, and gets `last_delta` at
-/// 500 ms. Each of its `writes` is a time, a key and a number.
-fn explain_writes(writes: &[(u64, &str, i64)], last_delta: i64, sum: i64) -> String {
-    let mut sample = Sample::new(&["n0"]);
-    let add = |delta| format!(r#""op":"add","delta":{delta}"#);
-    for (at, delta) in [(10, 1), (30, 2), (500, last_delta)] {
-        sample.add_op([at, at + 9], (0, "n0"), &add(delta), "");
+    for sum in [1, 20] {
+        let text = explain_high_sum(sum).timeline().text(200);
+        text.assert_contains(&format!("seq-kv -> n0  read_ok value={sum}"));
+        text.assert_lacks("replaces");
     }
-    sample.begin_send(50, "c1", "n0", r#""type":"add""#);
-    sample.add_to_history(50, "c1", "invoke", &add(4));
-    sample.add_to_history(60, "c1", "info", &add(4));
-
-    for &(at, key, number) in writes {
-        let call = |kind| format!(r#""type":{kind},"key":"{key}""#);
-        sample.call_service(
-            at,
-            "n0",
-            "seq-kv",
-            &call(r#""read""#),
-            r#""type":"read_ok""#,
-        );
-        let write = format!(r#"{},"value":{number}"#, call(r#""write""#));
-        sample.call_service(at + 1, "n0", "seq-kv", &write, WRITE_OK);
-    }
-    sample.add_op([900, 910], (0, "n0"), READ, &format!(r#""value":{sum}"#));
-    sample.explain(None).timeline().text(200)
 }
 
 #[test]
 fn a_high_sum_is_shown_with_the_first_write_above_all_increments() {
-    let writes = [
-        (100, "a", 7),
-        (200, "a", 14),
-        (300, "a", 21),
-        (600, "a", 40),
-    ];
-    for (last_delta, sum) in [(10, 40), (10, 21), (10, 41), (-3, 40)] {
-        let text = explain_writes(&writes, last_delta, sum);
-        text.assert_contains_all(&[
-            "value=7",
-            "value=14",
-            "write at 0.201 s",
-            r#"key "a" to 14"#,
-        ]);
-        text.assert_lacks("value=21");
-        text.assert_lacks("sent no message");
+    let mut sample = record_increments(&[(10, 0, 2, 2), (100, 0, 1, 5), (200, 0, 1, 9)]);
+    sample.add_op([900, 910], (0, "n0"), READ, r#""value":9"#);
+    let read = r#""type":"read","key":"sum""#;
+    sample.call_service(901, "n0", "seq-kv", read, r#""type":"read_ok","value":9"#);
+    assert_shows(&sample.explain(None), &["value=2", "value=5"]);
+}
+
+#[test]
+fn only_a_high_sum_is_shown_with_a_dropped_ack() {
+    for (sum, is_shown) in [(6, true), (0, false)] {
+        let mut sample = Sample::new(&["n0", "n1"]);
+        sample.add_op([10, 11], (1, "n1"), r#""op":"add","delta":3"#, "");
+        for at in [100, 200, 300] {
+            let bump = format!(r#""type":"bump","by":3,"msg_id":{at}"#);
+            sample.send([at, at + 1], "n1", "n0", &bump);
+        }
+        sample.drop(102, "n0", "n1", r#""type":"ack","in_reply_to":100"#);
+        sample.add_op([900, 910], (0, "n0"), READ, &format!(r#""value":{sum}"#));
+
+        let text = sample.explain(None).timeline().text(200);
+        assert_eq!(text.contains("n0 -> n1  ack"), is_shown, "{text}");
     }
 }
 
 #[test]
-fn keys_are_added_up_only_if_that_gives_the_high_sum() {
-    let writes = [(100, "a", 6), (200, "b", 6), (600, "b", 16)];
-    explain_writes(&writes, 10, 22)
-        .assert_contains_all(&["write at 0.201 s", r#"total of key "b""#]);
-    explain_writes(&writes, 10, 32).assert_lacks("seq-kv  write");
-}
+fn a_rejected_update_is_shown_only_if_it_would_explain_the_read() {
+    for (update, is_shown) in [
+        (r#""op":"write","key":7,"value":3"#, true),
+        (r#""op":"write","key":7,"value":4"#, false),
+        (r#""op":"cas","key":7,"from":1,"to":3"#, true),
+        (r#""op":"cas","key":7,"from":2,"to":3"#, false),
+    ] {
+        let mut sample = Sample::new(&["n0"]);
+        sample.add_op([10, 11], (0, "n0"), r#""op":"write","key":7,"value":1"#, "");
+        sample.begin_send(20, "c1", "n0", r#""type":"update""#);
+        sample.begin_send(21, "n0", "c1", r#""type":"error","code":11"#);
+        sample.add_to_history(20, "c1", "invoke", update);
+        sample.add_to_history(21, "c1", "fail", r#""code":11"#);
+        sample.add_op(
+            [50, 60],
+            (0, "n0"),
+            r#""op":"read","key":7"#,
+            r#""shown":3"#,
+        );
 
-#[test]
-fn a_correct_flush_of_several_increments_is_not_blamed() {
-    let flushes = [(1, "a", 0), (31, "a", 3), (100, "a", 7), (501, "a", 17)];
-    explain_writes(&flushes, 10, 34).assert_lacks("seq-kv  write");
-}
-
-#[test]
-fn a_key_that_holds_no_sum_is_not_blamed() {
-    let with_clock = [(1, "clock", 1_000_000), (600, "a", 17)];
-    explain_writes(&with_clock, 10, 34).assert_lacks("seq-kv  write");
-
-    let with_decrements = [(100, "plus", 7), (600, "minus", 9)];
-    explain_writes(&with_decrements, -9, 12).assert_lacks("seq-kv  write");
-}
-
-#[test]
-fn a_key_that_starts_too_high_is_blamed_only_if_it_holds_the_sum() {
-    let writes = [(1, "early", 1), (100, "early", 18)];
-    explain_writes(&writes, 10, 34).assert_lacks("seq-kv  write");
-    explain_writes(&writes, 10, 18).assert_contains("write at 0.002 s");
-
-    let with_sum = [(1, "early", 1), (100, "a", 14)];
-    explain_writes(&with_sum, 10, 34).assert_contains("write at 0.101 s");
-}
-
-/// Explains n0's final read of `sum` instead of 7. n1 sends it bumps of 0 and 3, whose `reply` is
-/// dropped. Then n1 repeats both, and sends a bump of 4.
-fn explain_bumps(reply: &str, sum: i64) -> String {
-    let mut sample = Sample::new(&["n0", "n1"]);
-    sample.add_op([10, 11], (1, "n1"), r#""op":"add","delta":3"#, "");
-    sample.add_op([600, 601], (1, "n1"), r#""op":"add","delta":4"#, "");
-    for (at, by) in [(100, 0), (200, 3), (300, 0), (400, 3), (700, 4)] {
-        let bump = format!(r#""type":"bump","by":{by},"msg_id":{at}"#);
-        sample.send([at, at + 1], "n1", "n0", &bump);
+        let text = sample.explain(None).timeline().text(200);
+        assert_eq!(text.contains("code=11"), is_shown, "{text}");
     }
-    for at in [100, 200] {
-        sample.drop(at + 2, "n0", "n1", &reply.replace("ID", &at.to_string()));
-    }
-
-    sample.add_op([900, 910], (0, "n0"), READ, &format!(r#""value":{sum}"#));
-    sample.explain(None).timeline().text(200)
 }
 
 #[test]
-fn a_high_sum_is_shown_with_a_retry_after_a_dropped_reply() {
-    let rows = ["0.200 s  n1", "0.202 s  n0", "0.400 s  n1", "0.700 s  n1"];
-    for reply in [r#""type":"bump_ok","in_reply_to":ID"#, r#""type":"ack""#] {
-        explain_bumps(reply, 10).assert_contains_all(&rows);
-        explain_bumps(reply, 3).assert_lacks("DROPPED");
+fn timeouts_come_after_the_failure_that_they_do_not_explain() {
+    let mut sample = Sample::new(&["n0"]);
+    for (at, client) in [(10, "c1"), (20, "c2")] {
+        let add = r#""op":"add","delta":0"#;
+        sample.begin_send(at, client, "n0", r#""type":"add","msg_id":1"#);
+        sample.add_to_history(at, client, "invoke", add);
+        sample.add_to_history(at + 5000, client, "info", add);
     }
-    explain_bumps(r#""type":"bump","by":1"#, 10).assert_lacks("DROPPED");
+    for at in [30, 6000] {
+        sample.add_op([at, at + 1], (0, "n0"), r#""op":"add","delta":2"#, "");
+    }
+    sample.add_op([9000, 9010], (0, "n0"), READ, r#""value":1"#);
+
+    let found = causes(&sample.into_files().parse(), &[], "trace");
+    let kinds = Vec::from_iter(found.iter().map(|cause| cause.kind));
+    assert_eq!(kinds, [FindingKind::MissingData, FindingKind::NoReply]);
 }
 
 #[test]
@@ -388,7 +353,7 @@ fn reports_the_transactions_in_a_cycle_and_the_weakest_model_violated() {
 }
 
 #[test]
-fn a_wrong_echo_is_shown_with_the_previous_request() {
+fn a_wrong_echo_is_shown_on_its_own() {
     let mut sample = Sample::new(&["n0"]);
     for (at, text) in [(10, "a"), (20, "b")] {
         let echo = format!(r#""op":"echo","value":"{text}""#);
@@ -396,17 +361,17 @@ fn a_wrong_echo_is_shown_with_the_previous_request() {
     }
     let explanation = sample.explain(None);
     assert_eq!(explanation.title, "echo 2");
-    assert_eq!(explanation.sentences.len(), 4);
+    assert_eq!(explanation.sentences.len(), 2);
 }
 
 #[test]
-fn an_unsent_message_is_shown_with_the_last_send_to_its_key() {
+fn an_unsent_message_is_shown_with_its_poll() {
     let mut sample = Sample::new(&["n0"]);
     let send = r#""op":"send","key":"7","msg":21"#;
     sample.add_op([10, 11], (0, "n0"), send, r#""offset":0"#);
     let poll = r#""op":"poll","offsets":{"7":0}"#;
     sample.add_op([50, 51], (1, "n0"), poll, r#""msgs":{"7":[[21,0]]}"#);
-    let expected = ["c0 -> n0", "n0 -> c1", "returned message 0 for key 7"];
+    let expected = ["n0 -> c1", "returned message 0 for key 7"];
     assert_shows(&sample.explain(None), &expected);
 }
 
