@@ -1,7 +1,10 @@
 //! Finds evidence when the checker names no operations, as when a stricter rule is violated.
 //! Bisecting the history finds the operation that triggers the problem.
 //!
-//! An item is an operation's position in the history, counted from 1: `op12`.
+//! An item is an operation's position in the history, counted from 1: `op12`. The item `commits`
+//! stands for the final lists of committed offsets, which are not in the history.
+
+use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
@@ -9,11 +12,14 @@ use super::Explanation;
 use super::replay::replay_until;
 use super::timeline::{Exchanges, Focus};
 use super::witness::{outcome, unquoted};
-use crate::recording::reader::{Completion, Operation, Recorded};
-use crate::workloads::{CheckId, Mark};
+use crate::recording::reader::{Completion, Recorded};
+use crate::workloads::{AnomalyKind, CheckId, Mark};
 
 /// The prefix of these items' names.
 const PREFIX: &str = "op";
+
+/// The item for each node's last list of committed offsets.
+const COMMITS: &str = "commits";
 
 /// Finds the operation that first makes `check` fail, and returns its item. Returns `None` if no
 /// operation does: a problem that depends on the final requests cannot always be replayed.
@@ -33,7 +39,10 @@ pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
         .collect();
     ends.sort();
     let first = ends.partition_point(|(end, _)| !has_problem(*end));
-    let (_, number) = ends.get(first)?;
+    let Some((_, number)) = ends.get(first) else {
+        let kinds = [AnomalyKind::ForgottenCommit, AnomalyKind::InventedCommit];
+        return check.is_one_of(&kinds).then(|| COMMITS.into());
+    };
     Some(format!("{PREFIX}{number}"))
 }
 
@@ -42,6 +51,10 @@ pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
 /// of its type are shown too, on its node and on another. So is the latest of another type on its
 /// key, if it has one.
 pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
+    if item == COMMITS {
+        return explain_commits(run);
+    }
+
     let number: usize = item.strip_prefix(PREFIX)?.parse().ok()?;
     let trigger = run.operations.get(number.checked_sub(1)?)?;
     let key = trigger.request.get("key");
@@ -62,9 +75,9 @@ pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     focus.keys.extend(key.map(unquoted));
 
     let exchanges = Exchanges::new(run);
-    focus
-        .messages
-        .extend(find_unlisted_commit(&exchanges, trigger));
+    let [_, reply] = exchanges.of_operation(trigger);
+    let commit = reply.and_then(|reply| find_unlisted_commit(&exchanges, reply));
+    focus.messages.extend(commit);
     Some(Explanation {
         item: item.into(),
         title: format!("operation {number} ({})", trigger.kind),
@@ -74,24 +87,50 @@ pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     })
 }
 
-/// The last commit that was acknowledged before a `list_committed_offsets` began, and has a higher
-/// offset than that listed for one of its keys.
-fn find_unlisted_commit(exchanges: &Exchanges<'_>, list: &Operation<'_>) -> Option<usize> {
-    let messages = &exchanges.run.messages;
-    let (keys, listed) = (list.request.get("keys")?, list.answer.get("listed")?);
-    let keys = Vec::from_iter(keys.as_array()?.iter().map(unquoted));
-    let is_unlisted = |&commit: &usize| {
-        let body = messages[commit].body.load();
-        let offset = |offsets: &Json<'_>, key| offsets.get(key)?.as_int();
-        let is_lower =
-            |key| offset(listed, key) < body.get("offsets").and_then(|it| offset(it, key));
-        keys.iter().map(String::as_str).any(is_lower)
-    };
+/// Shows each node's last list of committed offsets, with a commit that it lacks.
+fn explain_commits(run: &Recorded<'_>) -> Option<Explanation> {
+    let mut lists = BTreeMap::new();
+    for (index, message) in run.messages.iter().enumerate() {
+        if message.kind() == "list_committed_offsets_ok" && !message.is_between_servers() {
+            lists.insert(message.src, index);
+        }
+    }
 
-    (0..messages.partition_point(|it| it.sent < list.begun))
-        .rev()
-        .filter(|&index| messages[index].kind() == "commit_offsets_ok")
-        .filter(|&index| !messages[index].is_between_servers())
+    let exchanges = Exchanges::new(run);
+    let mut focus = Focus::default();
+    for list in lists.into_values() {
+        focus.messages.push(list);
+        focus
+            .messages
+            .extend(find_unlisted_commit(&exchanges, list));
+    }
+    (!focus.messages.is_empty()).then(|| Explanation {
+        item: COMMITS.into(),
+        title: "committed offsets".into(),
+        failure: Some("broke a rule"),
+        conclusion: "these are the nodes' last lists.".into(),
+        ..Explanation::around(&exchanges, &focus)
+    })
+}
+
+/// Finds the first key for which the reply `list` has a lower offset than a commit that was
+/// acknowledged before its request. Returns the last such commit, preferring one at the same node.
+fn find_unlisted_commit(exchanges: &Exchanges<'_>, list: usize) -> Option<usize> {
+    let messages = &exchanges.run.messages;
+    let request = exchanges.request(list)?;
+    let (asked, listed) = (messages[request].body.load(), messages[list].body.load());
+    let keys = asked.get("keys")?.as_array()?;
+
+    let commits: Vec<usize> = (0..request)
+        .filter(|&it| messages[it].kind() == "commit_offsets_ok")
+        .filter(|&it| !messages[it].is_between_servers())
         .filter_map(|reply| exchanges.request(reply))
-        .find(is_unlisted)
+        .collect();
+    let offset = |body: &Json<'_>, key: &str| body.get("offsets")?.get(key)?.as_int();
+    keys.iter().map(unquoted).find_map(|key| {
+        let is_higher =
+            |&it: &usize| offset(&messages[it].body.load(), &key) > offset(&listed, &key);
+        let higher = commits.iter().copied().filter(is_higher);
+        higher.max_by_key(|&it| (messages[it].dest == messages[list].src, it))
+    })
 }

@@ -4,7 +4,7 @@
 //! [contradictions](crate::workloads::Problems::contradictions) point to recorded operations and
 //! the messages between them.
 //!
-//! The final polls of `kafka` are replayed as ordinary ones, so the testbed's extra rules cannot be
+//! The history does not say which `kafka` polls are final, so the testbed's extra rules cannot be
 //! fully checked. Maelstrom's can.
 
 use std::collections::BTreeMap;
@@ -48,8 +48,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
                 complete(load.as_mut(), recorded, operation);
             }
         } else if let Some(mut operation) = rebuild_request(load.as_mut(), run, recorded) {
-            operation.is_final = final_reads.get(&recorded.client) == Some(&index)
-                || (recorded.is_final && recorded.kind != "poll");
+            operation.is_final = final_reads.get(&recorded.client) == Some(&index);
             load.handle_begin(&operation);
             open.insert(index, operation);
         } else if recorded.outcome == Completion::Unknown {

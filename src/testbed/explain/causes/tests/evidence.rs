@@ -202,3 +202,22 @@ fn another_hidden_value_beside_zero_makes_every_path_unknown() {
     let run = WITH_ZERO.replace(r#","value":0"#, "");
     conclusion(&run.replace(r#""value":5"#, r#""bits":32"#)).assert_contains("unknown");
 }
+
+#[test]
+fn a_final_list_is_shown_with_the_commit_that_it_lacks() {
+    let mut sample = Sample::new(&["n0"]);
+    for (at, key) in [(10, 7), (20, 8)] {
+        let commit = format!(r#""type":"commit_offsets","offsets":{{"{key}":5}}"#);
+        sample.call_service(at, "c1", "n0", &commit, r#""type":"commit_offsets_ok""#);
+    }
+    let list = r#""type":"list_committed_offsets","keys":["8","7"]"#;
+    let listed = r#""type":"list_committed_offsets_ok","offsets":{"8":5}"#;
+    sample.call_service(900, "c1", "n0", list, listed);
+
+    let rows = sample.explain(Some("commits")).timeline().rows_text(200);
+    rows.assert_contains_all(&[
+        r#"commit_offsets offsets={"7":5}"#,
+        r#"_ok offsets={"8":5}"#,
+    ]);
+    rows.assert_lacks("0.020 s");
+}

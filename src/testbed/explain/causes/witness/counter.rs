@@ -342,10 +342,14 @@ impl<'a> Increments<'a> {
                 focus.messages.extend(request);
             }
         }
-        for key in &focus.followed {
-            let last_update = list_updates(exchanges, key, read).pop();
-            focus.messages.extend(last_update);
+
+        // The last update of each key that was read. If there is none, they went to other keys.
+        let find_last = |key| list_updates(exchanges, key, read).pop();
+        let mut updates = Vec::from_iter(focus.followed.iter().filter_map(find_last));
+        if updates.is_empty() {
+            updates.extend(exchanges.ledger().calls.keys().filter_map(find_last).max());
         }
+        focus.messages.extend(updates);
     }
 
     /// Lists what the first few nodes, and this one, acknowledged and finally returned.

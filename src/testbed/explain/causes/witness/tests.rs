@@ -184,20 +184,18 @@ fn a_high_sum_is_shown_with_the_first_write_above_all_increments() {
 }
 
 #[test]
-fn only_a_high_sum_is_shown_with_a_dropped_ack() {
-    for (sum, is_shown) in [(6, true), (0, false)] {
-        let mut sample = Sample::new(&["n0", "n1"]);
-        sample.add_op([10, 11], (1, "n1"), r#""op":"add","delta":3"#, "");
-        for at in [100, 200, 300] {
-            let bump = format!(r#""type":"bump","by":3,"msg_id":{at}"#);
-            sample.send([at, at + 1], "n1", "n0", &bump);
-        }
-        sample.drop(102, "n0", "n1", r#""type":"ack","in_reply_to":100"#);
-        sample.add_op([900, 910], (0, "n0"), READ, &format!(r#""value":{sum}"#));
-
-        let text = sample.explain(None).timeline().text(200);
-        assert_eq!(text.contains("n0 -> n1  ack"), is_shown, "{text}");
+fn a_high_sum_is_shown_with_a_dropped_ack_and_its_request() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    for at in [100, 200, 300, 400] {
+        sample.add_op([at - 9, at - 8], (1, "n1"), r#""op":"add","delta":3"#, "");
+        let bump = format!(r#""type":"bump","by":3,"msg_id":{at}"#);
+        sample.send([at, at + 1], "n1", "n0", &bump);
     }
+    sample.drop(102, "n0", "n1", r#""type":"ack","in_reply_to":100"#);
+    sample.add_op([900, 910], (0, "n0"), READ, r#""value":15"#);
+
+    let text = sample.explain(None).timeline().text(200);
+    text.assert_contains_all(&["0.100 s  n1 -> n0  bump", "n0 -> n1  ack  (DROPPED"]);
 }
 
 #[test]
