@@ -92,7 +92,7 @@ fn the_report_knows_the_star() {
     page.check(
         "the legend and the counts name the kinds of messages",
         "/deltastandalone ackretransmission/.test($('legend').textContent)
-           && /standalone ack.*Deltas retransmitted[1-9]/.test($('counts').textContent) || $('counts').textContent",
+           && /standalone ack.*Deltas with no new value[1-9]/.test($('counts').textContent) || $('counts').textContent",
     );
     page.check(
         "results.json counts the same retransmissions",

@@ -270,7 +270,7 @@ fn partition_keeps_the_rows_that_scripts_read() {
             "\nPASS: no values lost; all 976 reached all 25 nodes despite 5 partitions\n",
         );
 
-        let (_, row) = stdout.split_once("\nmessages retransmitted").unwrap();
+        let (_, row) = stdout.split_once("\ndeltas with no new value").unwrap();
         let count = row.split_whitespace().next().unwrap();
         read("nothing-lost/target/runs/partition/results.json")
             .assert_contains(&format!(r#""retransmitted":{count},"#));

@@ -131,6 +131,12 @@ pub trait Load: Debug {
         None
     }
 
+    /// Whether only final reads can tell if the data is plainly wrong, although the
+    /// [profile](Profile::has_final_phase) has none.
+    fn needs_final_reads(&self) -> bool {
+        false
+    }
+
     /// A request that each node's first client sends at the very end, to check the testbed's own
     /// rules. Neither it nor the messages it causes are counted.
     fn extra_request(&self) -> Option<Operation> {

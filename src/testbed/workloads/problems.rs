@@ -1,8 +1,6 @@
 //! A run's problems, one sentence each, grouped by the check that found them.
 //!
-//! Each check enforces either a Maelstrom rule or one of the testbed's stricter rules. The report
-//! decides which of them can fail a run: all of them in a strict run, and otherwise only
-//! Maelstrom's.
+//! Each check enforces a [`Rule`], and the run's options decide which rules can fail it.
 
 use std::collections::BTreeSet;
 use std::panic::Location;
@@ -22,7 +20,10 @@ const MAX_LENGTH: usize = 1000;
 pub enum Rule {
     /// A Maelstrom rule. Maelstrom would consider the run invalid.
     Maelstrom,
-    /// One of the testbed's own rules: Maelstrom would accept the run.
+    /// Data is plainly invented or forgotten, although Maelstrom would accept the run. Every
+    /// command but `test` enforces this.
+    PlainlyWrong,
+    /// Any other rule of the testbed's own. Only a strict run enforces it.
     Stricter,
     /// Maelstrom's clients reject the reply or cannot use it. The run may still be valid.
     UnusableReply,
@@ -30,16 +31,7 @@ pub enum Rule {
 
 impl Rule {
     /// The rules enforced in a strict run.
-    pub const STRICT: &[Rule] = &[Rule::Maelstrom, Rule::Stricter];
-
-    /// The rules that decide whether a run is valid.
-    pub fn deciding(is_strict: bool) -> &'static [Rule] {
-        if is_strict {
-            Rule::STRICT
-        } else {
-            &[Rule::Maelstrom]
-        }
-    }
+    pub const STRICT: &[Rule] = &[Rule::Maelstrom, Rule::PlainlyWrong, Rule::Stricter];
 }
 
 /// Identifies the check that found a problem. Bugs tend to repeat, so reports show each check's
@@ -75,6 +67,11 @@ impl CheckId {
             anomaly: Some(anomaly),
             ..CheckId::here(rule, anomaly.finding_kind())
         }
+    }
+
+    /// The rule that this check enforces.
+    pub fn rule(self) -> Rule {
+        self.rule
     }
 
     /// The kind of thing that this check finds.
@@ -123,6 +120,12 @@ impl Problems {
     #[track_caller]
     pub fn add(&mut self, text: String) {
         self.add_finding(Rule::Maelstrom, FindingKind::WrongReply, text);
+    }
+
+    /// Adds a reply that is [plainly wrong](Rule::PlainlyWrong).
+    #[track_caller]
+    pub fn add_plainly_wrong(&mut self, text: String) {
+        self.add_finding(Rule::PlainlyWrong, FindingKind::WrongReply, text);
     }
 
     /// Adds a wrong reply that only breaks the testbed's stricter rules.
@@ -294,6 +297,11 @@ impl Problems {
     /// The replies that Maelstrom's clients reject or cannot use.
     pub fn unusable_replies(&self) -> Vec<String> {
         self.select(&[Rule::UnusableReply])
+    }
+
+    /// All failed checks.
+    pub fn groups(&self) -> &[Group] {
+        &self.groups
     }
 
     /// The failed checks that enforce one of `rules`.

@@ -78,7 +78,9 @@ pub struct Verdict {
     pub sums: Option<PossibleSums>,
     /// A short counterexample for each key that is not linearizable.
     pub linearizability_violations: Vec<linearizable::Violation>,
-    /// Checks that were skipped without failing the run, one sentence each.
+    /// Why no read could be checked, if none could. That fails every command but `test`.
+    pub unchecked: Option<String>,
+    /// Other checks that were skipped without failing the run, one sentence each.
     pub warnings: Vec<String>,
     /// Observations that are not problems, one sentence each.
     pub notes: Vec<String>,

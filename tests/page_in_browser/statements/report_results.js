@@ -77,7 +77,7 @@ const checkMetrics = () => {
   const facts = [
     `Operations: ${including(ops, operations)}`,
     `Messages between nodes: ${including(counts.total, isOwn && !aborted ? kinds : [])}`,
-    isOwn && `Deltas retransmitted: ${counts.retransmitted}`,
+    isOwn && `Deltas with no new value: ${counts.retransmitted}`,
     `Bytes per operation: ${truth.outcome.bytes_per_op}`,
     `Dropped: ${counts.dropped}`,
     wordIf('duplicates', counts.duplicated, `Duplicated: ${counts.duplicated}`),

@@ -10,7 +10,7 @@ use super::Edn;
 use super::history::value;
 use super::statistics::{Pairs, Statistics, compare_ids};
 use crate::run::result::{KindCounts, RunResult, Validity};
-use crate::workloads::{PossibleSums, Role, Rule};
+use crate::workloads::{PossibleSums, Role};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -159,7 +159,7 @@ fn duplicated(ids: &BTreeMap<String, u64>) -> Edn {
 
 /// Transaction anomalies: their types, and the problems of each type.
 fn anomalies(result: &RunResult) -> Pairs {
-    let rules = Rule::deciding(result.options.is_strict());
+    let rules = result.options.enforced_rules();
     let mut types: BTreeMap<String, Vec<Edn>> = BTreeMap::new();
     for (kind, problem) in result.verdict.problems.anomalies(rules) {
         if let Some(name) = kind.elle_name() {
@@ -265,6 +265,7 @@ mod tests {
     use crate::run::result::{Counts, Finding, Quantiles};
     use crate::test_text::Text;
     use crate::workloads::FindingKind;
+    use crate::workloads::Rule;
     use crate::workloads::{AnomalyKind, Verdict};
 
     /// A map's keys in order, including nested ones.

@@ -142,7 +142,7 @@ impl ExplainedRun {
             return None;
         }
 
-        if self.lacks_evidence && self.is_available() {
+        if self.would_pass_maelstrom() {
             let text = "Maelstrom would accept this run anyway, because its rules are less strict.";
             Some(layout.indented(text))
         } else if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
@@ -222,6 +222,10 @@ impl ExplainedRun {
 
     /// The guarantee that the workload's checker verified, such as "no duplicate ids".
     fn name_guarantee(&self) -> String {
+        if self.verdict.unchecked.is_some() {
+            return "Maelstrom would accept this run, but no read was checked".into();
+        }
+
         // Claim no more than Maelstrom would if it ran the test, or if the testbed saw something
         // wrong that Maelstrom's rules allow.
         let has_tolerated_flaws =

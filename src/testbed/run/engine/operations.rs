@@ -9,7 +9,7 @@ use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::result::Counts;
 use crate::support::failure::Failure;
-use crate::workloads::{Kind, Load, LocalEnd, Mark, Operation, entry};
+use crate::workloads::{Kind, Load, LocalEnd, Mark, Operation, Rule, entry};
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -35,6 +35,14 @@ impl Operations {
     /// Whether a quiet period and final requests follow the load. Strict runs always need them.
     pub fn has_final_phase(&self) -> bool {
         self.has_final_phase
+    }
+
+    /// Adds a final phase if the enforced rules need one after this load. Returns whether they do.
+    pub fn add_final_phase_if_needed(&mut self, options: &Options) -> bool {
+        let is_enforced = options.enforced_rules().contains(&Rule::PlainlyWrong);
+        let is_needed = is_enforced && self.load.needs_final_reads();
+        self.has_final_phase |= is_needed;
+        is_needed
     }
 
     /// Allocates the next position in the history.

@@ -227,6 +227,10 @@ impl Schedule {
         self.quiet_time
     }
 
+    pub fn set_quiet_time(&mut self, time: Duration) {
+        self.quiet_time = time;
+    }
+
     pub fn load_start(&self) -> Instant {
         self.load_start
     }

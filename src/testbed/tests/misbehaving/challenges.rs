@@ -129,3 +129,20 @@ fn a_passing_challenge_counts_every_rejected_reply() {
     assert_eq!(screen.matches("read_ok").count(), 1, "{screen}");
     screen.assert_contains(&format!(" {others} more"));
 }
+
+#[test]
+fn a_node_must_show_its_peers_writes_in_the_end() {
+    const NEVER: Bug = Sends(&["delta", "sync"], |it| it.delay(Duration::from_secs(600)));
+    const AFTER_THE_LOAD: Bug = Sends(&["delta", "sync"], |it| {
+        it.delay(Duration::from_secs(11).saturating_sub(it.age))
+    });
+    let args = "txn-rw-register --node-count 2 --consistency-models read-uncommitted";
+    let run = run_challenge("6b", args, &NEVER);
+    assert_eq!(run.outcome(), Fail);
+    assert!(run.would_pass_maelstrom());
+    run.problem_texts()
+        .concat()
+        .assert_contains("none of its peers' writes");
+
+    assert_eq!(run_challenge("6b", args, &AFTER_THE_LOAD).outcome(), Pass);
+}

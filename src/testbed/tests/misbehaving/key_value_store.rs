@@ -16,6 +16,7 @@ use crate::workloads::Verdict;
 
 /// A run with enough operations per key to expose each bug.
 const BUSY_RUN: &str = "workload lin-kv --rate 400";
+const BUSY_TEST: &str = "test -w lin-kv --rate 400";
 
 const CASES: &[Case] = &[
     Case {
@@ -49,7 +50,7 @@ const CASES: &[Case] = &[
         behaviour: "shows null in all reads",
         bug: Program(|| Store::start(Variant::NullReads)),
         runs: &[
-            maelstrom(ALL, BUSY_RUN).passes_with(&[
+            maelstrom(ALL, BUSY_TEST).passes_with(&[
                 "no read was checked: all * returned null, which Maelstrom accepts as any value",
                 "this run fails: n* returned null for key 0 after a write",
             ]).slow(),
@@ -61,7 +62,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "forgets all keys after a while",
         bug: Program(|| Store::start(Variant::ForgetsKeys)),
-        runs: &[maelstrom(ALL, BUSY_RUN).passes_with(&[
+        runs: &[maelstrom(ALL, BUSY_TEST).passes_with(&[
             "this run fails: n* replied with error 20 (key does not exist) for key",
         ]).slow()],
     },

@@ -75,7 +75,8 @@ const CASES: &[Case] = &[
                 Json::Object(vec![("9".into(), unsigned_minus_one())]),
             )
         }),
-        runs: &[maelstrom(ALL, KAFKA).passes_with(&["offset 18446744073709551615", "!rejects"])],
+        runs: &[maelstrom(ALL, "test -w kafka")
+            .passes_with(&["offset 18446744073709551615", "!rejects"])],
     },
     Case {
         behaviour: "adds an unsigned -1 to a reply that has no offset",
@@ -158,7 +159,11 @@ const CASES: &[Case] = &[
             strict("n1", KAFKA)
                 .fails_with(&[" but had already acknowledged or listed offset "])
                 .slow(),
-            maelstrom("n1", "workload kafka --rate 400")
+            maelstrom("n1", "workload kafka --rate 400 --time-limit 3").fails_with(&[
+                "at the end of the run, n1 listed no",
+                "Maelstrom would accept",
+            ]),
+            maelstrom("n1", "test -w kafka --rate 400")
                 .passes_with(&["this run fails: n1 listed no committed offset for key"])
                 .slow(),
         ],

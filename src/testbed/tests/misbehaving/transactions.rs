@@ -50,16 +50,16 @@ const CASES: &[Case] = &[
         }),
         runs: &[maelstrom(
             ALL,
-            "workload txn-rw-register --rate 400 --consistency-models read-uncommitted",
+            "test -w txn-rw-register --rate 400 --consistency-models read-uncommitted",
         )
-        .passes_with(&["this run fails: T* that is not a 64-bit integer"])],
+        .passes_with(&["this run fails: T* only 64-bit integers"])],
     },
     Case {
         behaviour: "reads strings",
         bug: Sends(&["txn_ok"], |reply| quote_values(reply, &["r"])),
         runs: &[
             maelstrom(ALL, SERIAL_RUN).fails_with(&["internal"]),
-            maelstrom(ALL, "workload txn-rw-register").passes(),
+            maelstrom(ALL, "test -w txn-rw-register").passes(),
         ],
     },
     Case {
@@ -71,8 +71,24 @@ const CASES: &[Case] = &[
         behaviour: "returns only strings",
         bug: Sends(&["txn_ok"], |reply| quote_values(reply, &["r", "w"])),
         runs: &[
-            maelstrom(ALL, SERIAL_RUN).passes(),
-            maelstrom(ALL, "workload txn-rw-register").passes(),
+            maelstrom(
+                ALL,
+                "test -w txn-rw-register --node-count 1 --consistency-models strict-serializable",
+            )
+            .passes(),
+            maelstrom(ALL, "workload txn-rw-register")
+                .fails_with(&["only 64-bit integers", "Maelstrom would accept"]),
+        ],
+    },
+    Case {
+        behaviour: "reads a value that no client sent",
+        bug: Sends(&["txn_ok"], |reply| {
+            change_reads(reply, 2, Json::Int(-7), |_| true)
+        }),
+        runs: &[
+            maelstrom("n1", "workload txn-rw-register")
+                .fails_with(&["read -7 *no client had sent", "Maelstrom would accept"]),
+            maelstrom("n1", "test -w txn-rw-register").passes(),
         ],
     },
     Case {
@@ -87,7 +103,7 @@ const CASES: &[Case] = &[
         bug: Sends(&["txn_ok"], |reply| {
             change_reads(reply, 0, Json::String("append".into()), |_| true)
         }),
-        runs: &[maelstrom(ALL, "workload txn-list-append")
+        runs: &[maelstrom(ALL, "test -w txn-list-append")
             .passes_with(&["this run fails: n* with different steps: *[\"append\",*,..]"])],
     },
     Case {
@@ -96,9 +112,10 @@ const CASES: &[Case] = &[
             change_reads(reply, 2, Json::Null, |_| true)
         }),
         runs: &[
-            maelstrom(ALL, BUSY_RUN)
-                .passes_with(&["this run fails: T"])
+            maelstrom(ALL, "test -w txn-rw-register --rate 400 --time-limit 3")
+                .passes_with(&["this run fails: T", "PASS: *no read was checked"])
                 .slow(),
+            maelstrom(ALL, "workload txn-rw-register").fails_with(&["no read was checked"]),
             strict(ALL, BUSY_RUN)
                 .fails_with(&[" and then read nothing from it"])
                 .slow(),

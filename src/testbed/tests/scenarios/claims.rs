@@ -240,6 +240,7 @@ fn unchecked_copies_get_a_warning_if_messages_were_dropped() {
 
     // Only a user's node runs without the strict rules.
     run.result.options.nodes.bin = Some(Program::resolve("./node"));
+    run.result.verdict.final_readers = None;
     screen(&run).assert_contains_all(&["copies agree", "add --strict"]);
     run.result.options.job = Job::Challenge("6c");
     screen(&run).assert_contains("copies agree");

@@ -11,7 +11,7 @@
 //! - An addition that failed with a definite error must not count.
 //! - All final reads must agree, since the nodes have had the quiet period to converge.
 //! - Any read must lie between the sum of the negative additions and the sum of the positive ones
-//!   that started before its reply arrived.
+//!   that started before its reply arrived. Any other sum is [plainly wrong](Rule::PlainlyWrong).
 //! - If nothing is subtracted (`g-counter`), a node's non-overlapping reads never decrease. This
 //!   holds across restarts too: a returned sum is a promise, and the journal keeps it.
 //!
@@ -80,10 +80,15 @@ impl Counter {
     pub fn handle_read(&mut self, [begun, replied]: [Mark; 2], node: &str, value: i64) {
         let (min, max) = (self.min, self.max);
         if !(min..=max).contains(&value) {
-            self.problems.add_stricter(format!(
+            let text = format!(
                 "a read at {node} returned {value}, but the increments started so far allow only \
                  {min} to {max}"
-            ));
+            );
+            if self.may_include_rejected(value) {
+                self.problems.add_stricter(text);
+            } else {
+                self.problems.add_plainly_wrong(text);
+            }
         }
 
         let peak = self.highest.entry(node.to_owned()).or_default();
@@ -95,6 +100,16 @@ impl Counter {
                 "reads at {node} decreased from {before} to {value}, but nothing was subtracted"
             ));
         }
+    }
+
+    /// Whether `sum` is within bounds if the rejected additions count, as they may in Maelstrom.
+    fn may_include_rejected(&self, sum: i64) -> bool {
+        let (mut min, mut max) = (self.min, self.max);
+        for (&delta, &count) in &self.rejected {
+            min += delta.min(0) * count as i64;
+            max += delta.max(0) * count as i64;
+        }
+        (min..=max).contains(&sum)
     }
 
     /// Records a final read. The caller must also pass it to [`Counter::handle_read`].
@@ -259,6 +274,7 @@ fn format_sums(sum: i64, ranges: &[(i64, i64)]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
     use crate::workloads::Rule;
 
     /// A history in which these additions were acknowledged.
@@ -399,6 +415,17 @@ mod tests {
         read(&mut counter, 100, "n1", 3);
         read(&mut counter, 110, "n1", 2);
         finish(counter, &[2]).assert_problems(&[]);
+    }
+
+    #[test]
+    fn a_sum_that_no_additions_explain_is_plainly_wrong() {
+        for (sum, rule) in [(3, Rule::Stricter), (4, Rule::PlainlyWrong)] {
+            let mut counter = Counter::default();
+            counter.begin_add(3);
+            counter.handle_rejection(3);
+            counter.handle_read([Mark::at(1), Mark::at(2)], "n0", sum);
+            counter.problems.select(&[rule])[0].assert_contains("allow only 0 to 0");
+        }
     }
 
     #[test]

@@ -6,7 +6,7 @@
 //! are ignored.
 //!
 //! Maelstrom also treats null as matching any value and ignores failed reads, so a node can lose a
-//! key unnoticed. Our stricter rule is that a key must exist once a write to it has succeeded.
+//! key unnoticed. Our own rule is that a key must exist once a write to it has succeeded.
 //!
 //! If a search reaches a limit, the verdict is [undecided](Verdict::undecided). A run's searches
 //! always finish within a minute.
@@ -98,7 +98,7 @@ impl Registers {
             // Another change may have succeeded during the operation.
             let newest = self.newest.get(key).filter(|(at, _)| *begun > Some(*at));
             let value = newest.map(|(_, value)| format!("; the last write set it to {value}"));
-            self.problems.add_stricter(format!(
+            self.problems.add_plainly_wrong(format!(
                 "{node} {reply} key {key} after a write to it had succeeded{}",
                 value.unwrap_or_default()
             ));
@@ -119,7 +119,7 @@ impl Registers {
         let mut verdict = self.problems.verdict();
         if !self.has_checked_read && self.nulls > 0 {
             let nulls = self.nulls;
-            verdict.warnings.push(format!(
+            verdict.unchecked = Some(format!(
                 "no read was checked: all {nulls} returned null, which Maelstrom accepts as any \
                  value"
             ));
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_written_key_must_exist_under_a_stricter_rule() {
+    fn a_written_key_must_exist_under_our_own_rule() {
         let mut registers = Registers::default();
         let mut begin = |action, at| {
             let number = registers.add(7, action);
@@ -294,11 +294,11 @@ mod tests {
             "n1 replied with error 20 (key does not exist) for key 7 after a write to it had \
              succeeded; the last write set it to 1",
         ];
-        assert_eq!(verdict.problems.select(&[Rule::Stricter]), expected);
+        assert_eq!(verdict.problems.select(&[Rule::PlainlyWrong]), expected);
         assert_eq!(verdict.problems.select(&[Rule::Maelstrom]), [""; 0]);
         let note = "no read was checked: all 2 returned null, which Maelstrom accepts as any \
                     value";
-        assert_eq!(verdict.warnings, [note]);
+        assert_eq!(verdict.unchecked.as_deref(), Some(note));
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::fmt::Debug;
 use hubcast::json::{Json, Object};
 
 use super::anomalies::contradict;
+use super::origins::Origins;
 use super::{Consistency, steps};
 use crate::support::rng::Rng;
 use crate::workloads::keys::Pool;
@@ -54,6 +55,7 @@ pub struct Transactions<C> {
     pool: Pool,
     max_steps: u64,
     checker: C,
+    origins: Origins,
     problems: Problems,
 }
 
@@ -63,6 +65,7 @@ impl<C: Checker> Transactions<C> {
             pool: Pool::new(distribution),
             max_steps: distribution.max_steps,
             checker: C::new(consistency),
+            origins: Origins::default(),
             problems: Problems::default(),
         }
     }
@@ -125,7 +128,12 @@ impl<C: Checker> Load for Transactions<C> {
         (!reads.is_empty()).then(|| self.begin(client, reads))
     }
 
+    fn needs_final_reads(&self) -> bool {
+        self.origins.has_isolated_node()
+    }
+
     fn handle_begin(&mut self, operation: &Operation) {
+        self.origins.handle_begin(operation);
         self.checker
             .handle_begin(operation.id as usize, operation.begun);
     }
@@ -148,6 +156,8 @@ impl<C: Checker> Load for Transactions<C> {
             self.checker.handle_other_key();
         }
         self.checker.handle_ok(operation, decoded.steps);
+        self.origins
+            .handle_ok(operation, body.get("txn").unwrap_or(&Json::Null));
         Ok(())
     }
 
@@ -169,6 +179,7 @@ impl<C: Checker> Load for Transactions<C> {
     fn verdict(&self) -> Verdict {
         let mut verdict = self.checker.verdict();
         verdict.problems.append(&self.problems);
+        self.origins.report(&mut verdict);
         verdict
     }
 }

@@ -19,6 +19,7 @@ pub mod cycles;
 pub mod graph;
 pub mod load;
 pub mod models;
+mod origins;
 pub mod steps;
 #[cfg(test)]
 pub mod tests;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
-use super::checker::{RegisterOp, Registers};
+use super::checker::{Datum, RegisterOp, Registers};
 use crate::support::rng::Rng;
 use crate::workloads::tests::{encode_body, json, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
@@ -16,18 +16,17 @@ fn create_load() -> Transactions<Registers> {
 }
 
 fn encode_steps(steps: &[RegisterOp]) -> Json<'static> {
-    let value = |value: Option<i64>| value.map_or(Json::Null, Json::Int);
+    let value = |value: Option<Datum>| value.map_or(Json::Null, |it| json(&it.to_string()));
     steps::encode(steps.iter().map(|step| match *step {
         RegisterOp::Read(key, number) => ("r", key, value(number)),
         RegisterOp::Write(key, number) => ("w", key, value(number)),
-        _ => unreachable!("requests should have only integers"),
     }))
 }
 
 /// Runs against nodes that share one state. `view` chooses what node 1 reads, given the
 /// transaction's number, the current state, and the state before the last write.
 fn run(
-    view: impl Fn(usize, &BTreeMap<i64, i64>, &BTreeMap<i64, i64>) -> BTreeMap<i64, i64>,
+    view: impl Fn(usize, &BTreeMap<i64, Datum>, &BTreeMap<i64, Datum>) -> BTreeMap<i64, Datum>,
 ) -> Vec<String> {
     let (mut state, mut partial) = (BTreeMap::new(), BTreeMap::new());
     let mut count = 0;
@@ -48,7 +47,6 @@ fn run(
                     seen.insert(*key, value);
                     state.insert(*key, value);
                 }
-                _ => panic!("requests should have only integers"),
             }
         }
         encode_body("txn_ok", |body| body.value("txn", &encode_steps(&steps)))
@@ -118,6 +116,24 @@ fn values_may_be_any_json_but_keys_must_be_integers() {
         problems,
         [r#"n0 replied to T0 with the key "1", but all keys in requests are integers"#]
     );
+}
+
+#[test]
+fn strings_are_checked_like_integers() {
+    for (read, is_intermediate) in [("a", true), ("b", false), ("1", true), ("2", false)] {
+        let mut load = create_load();
+        let [first, last] = if read < "a" { ["1", "2"] } else { ["a", "b"] };
+        let writes = format!(r#"[["w",1,"{first}"],["w",1,"{last}"]]"#);
+        for (millis, txn) in [(1, writes), (5, format!(r#"[["r",1,"{read}"]]"#))] {
+            let operation = load.begin(0, vec![(1, None)]).at("n0", millis);
+            let body = json(&format!(r#"{{"txn":{txn}}}"#));
+            load.handle_ok(&operation, &body).unwrap();
+        }
+
+        let problems = load.verdict().problems.select(&[Rule::Maelstrom]);
+        let has_g1b = problems.iter().any(|it| it.contains("G1b"));
+        assert_eq!(has_g1b, is_intermediate, "for {read}");
+    }
 }
 
 #[test]

@@ -158,7 +158,8 @@ impl Services {
         let old_value = self.seq.value_at(&key, state);
         let (written, reply) = evaluate(body, old_value, Creation::OnRequest);
 
-        let is_change = written.is_some() && written.as_ref() != old_value;
+        let is_change =
+            written.is_some_and(|new| old_value.is_none_or(|old| !are_equal(old, &new)));
         if is_change {
             let reply = self.seq.change(body);
             self.seq_client(client).last_state = self.seq.newest;
@@ -323,7 +324,7 @@ fn evaluate(
     let missing = || (None, error(KeyDoesNotExist, "key does not exist".into()));
     match (body.get("type").and_then(Json::as_str), current) {
         (Some("write"), _) => (Some(field(body, "value")), vec![("type", word("write_ok"))]),
-        (Some("cas"), Some(value)) if field(body, "from") != *value => {
+        (Some("cas"), Some(value)) if !are_equal(&field(body, "from"), value) => {
             let text = format!("current value {value} is not {}", field(body, "from"));
             (None, error(PreconditionFailed, text))
         }
@@ -367,7 +368,29 @@ fn field(body: &Json<'_>, name: &str) -> Json<'static> {
 }
 
 fn text_of(body: &Json<'_>, name: &str) -> String {
-    field(body, name).to_string()
+    unsign_zeros(&field(body, name)).to_string()
+}
+
+/// Compares two canonical values as Clojure does, to which `-0.0` equals `0.0`.
+fn are_equal(one: &Json<'static>, other: &Json<'static>) -> bool {
+    one == other || unsign_zeros(one) == unsign_zeros(other)
+}
+
+/// Replaces each `-0.0` in a canonical value with `0.0`.
+fn unsign_zeros(value: &Json<'static>) -> Json<'static> {
+    match value {
+        Json::Number(text) if text == "-0.0" => Json::Number("0.0".into()),
+        Json::Array(elements) => Json::Array(elements.iter().map(unsign_zeros).collect()),
+        Json::Object(members) => {
+            let members = members.iter();
+            Json::Object(
+                members
+                    .map(|(name, it)| (name.clone(), unsign_zeros(it)))
+                    .collect(),
+            )
+        }
+        _ => value.clone(),
+    }
 }
 
 #[cfg(test)]

@@ -322,3 +322,22 @@ fn floats_are_compared_by_value_and_never_equal_integers() {
     ];
     check_replies("lin-kv", &history);
 }
+
+#[test]
+fn the_two_zeros_are_equal_in_keys_and_values() {
+    let history = [
+        (
+            r#"{"type":"write","key":0.0,"value":{"a":[0.0]}}"#,
+            WRITE_OK,
+        ),
+        (
+            r#"{"type":"cas","key":-0.0,"from":{"a":[-0.0]},"to":-0.0}"#,
+            CAS_OK,
+        ),
+        (
+            r#"{"type":"read","key":0.0}"#,
+            r#"{"type":"read_ok","value":-0.0}"#,
+        ),
+    ];
+    check_replies("lin-kv", &history);
+}

@@ -258,7 +258,7 @@ const listMessageParts = () => {
 // Returns the facts that are known only if the run reached its end.
 const listOutcomes = () => {
   const server = results.server_messages;
-  const facts = isForeign ? [] : [['Deltas retransmitted', formatNumber(server.retransmitted)]];
+  const facts = isForeign ? [] : [['Deltas with no new value', formatNumber(server.retransmitted)]];
   if (results.bytes_per_op !== null) facts.push(['Bytes per operation', formatNumber(results.bytes_per_op)]);
   facts.push(['Dropped', formatNumber(server.dropped)]);
   if (server.duplicated) facts.push(['Duplicated', formatNumber(server.duplicated)]);

@@ -4,6 +4,10 @@
 //! - A node never lists an offset below one it has already acknowledged or listed.
 //! - By the end, it lists at least the highest offset that any node acknowledged.
 //! - It never lists an offset above the highest one that clients committed.
+//!
+//! Many nodes commit loosely: the last commit wins, each node keeps its own, a missing offset is 0,
+//! or offsets are off by one. Only what none of this explains is
+//! [plainly wrong](Rule::PlainlyWrong).
 
 use std::collections::BTreeMap;
 
@@ -25,6 +29,23 @@ struct Commits {
     rises: BTreeMap<i64, Mark>,
     /// For each node, the highest offset that it has acknowledged or listed.
     listed: BTreeMap<String, Option<Peak>>,
+    /// The offset of each client's last acknowledged commit before the final polls.
+    settled: BTreeMap<usize, i64>,
+    /// The lowest offset that the final polls committed.
+    lowest_final: Option<i64>,
+    /// The highest offset that a node listed before any client had committed it, and that node.
+    highest_listed: Option<(i64, String)>,
+}
+
+impl Commits {
+    /// Whether `offset` is below every commit that may have been the last to take effect.
+    fn is_outdated(&self, offset: Option<i64>) -> bool {
+        let Some(&settled) = self.settled.values().min() else {
+            return false;
+        };
+        let lowest = settled.min(self.lowest_final.unwrap_or(settled));
+        offset.unwrap_or(0) < lowest.saturating_sub(1)
+    }
 }
 
 impl Committed {
@@ -44,6 +65,13 @@ impl Committed {
                 commits.rises.insert(offset, ended);
             }
 
+            if commit.is_final {
+                let lowest = commits.lowest_final.get_or_insert(offset);
+                *lowest = offset.min(*lowest);
+            } else {
+                commits.settled.insert(commit.client, offset);
+            }
+
             // A lower offset is fine here, since clients may commit in any order.
             let peak = commits.listed.entry(commit.node.clone()).or_default();
             let _ = Peak::update(peak, commit.marks(), offset);
@@ -54,6 +82,23 @@ impl Committed {
     pub fn find_commit(&self, key: i64, offset: i64) -> Option<Mark> {
         let (_, at) = self.keys.get(&key)?.rises.range(offset..).next()?;
         Some(*at)
+    }
+
+    /// Reports a listed offset that is beyond all commits, and beyond the `last` one of its log.
+    pub fn check_highest_listed(&self, key: i64, last: Option<i64>, problems: &mut Problems) {
+        let highest = self
+            .keys
+            .get(&key)
+            .and_then(|it| it.highest_listed.as_ref());
+        if let Some((offset, node)) = highest
+            && *offset > last.unwrap_or(0).saturating_add(1)
+        {
+            let text = format!(
+                "{node} listed offset {offset} of key {key} as committed, but no message has such \
+                 a high offset"
+            );
+            problems.add_anomaly(Rule::PlainlyWrong, AnomalyKind::InventedCommit, text);
+        }
     }
 
     /// Checks and records the `offset` that a node listed as committed for `key`, in its reply to
@@ -75,6 +120,9 @@ impl Committed {
 
         // An invented commit: the offset is higher than any that a client tried to commit.
         if offset > commits.requested {
+            let claim = offset.map(|offset| (offset, node.clone()));
+            commits.highest_listed = commits.highest_listed.take().max(claim);
+
             let highest = match commits.requested {
                 Some(requested) => format!("the highest commit was {requested}"),
                 None => "no client had committed one".into(),
@@ -90,7 +138,12 @@ impl Committed {
         let higher = Peak::update(peak, list.marks(), offset.unwrap_or(BEFORE_FIRST_OFFSET));
         if let Some(higher) = higher {
             let text = format!("{listed}, but had already acknowledged or listed offset {higher}");
-            problems.add_anomaly(Rule::Stricter, AnomalyKind::ForgottenCommit, text);
+            if list.is_final && commits.is_outdated(offset) {
+                let text = format!("at the end of the run, {text}");
+                problems.add_anomaly(Rule::PlainlyWrong, AnomalyKind::ForgottenCommit, text);
+            } else {
+                problems.add_anomaly(Rule::Stricter, AnomalyKind::ForgottenCommit, text);
+            }
             return;
         }
 

@@ -1,7 +1,8 @@
 //! The final polls, which read all logs from the beginning after all other operations.
 //!
 //! Maelstrom pools the final polls of all nodes. Our rule is stricter: each node's final polls must
-//! return every known message, except those whose send failed with a definite error.
+//! return every known message, except those whose send failed with a definite error. A node that
+//! returns none of the messages sent to its peers is [plainly wrong](Rule::PlainlyWrong).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +19,8 @@ pub struct FinalPolls {
     returned: BTreeMap<String, BTreeMap<i64, IntervalSet>>,
     /// The nodes whose final polls were cut short by a failed poll.
     interrupted: BTreeSet<String>,
+    /// The (key, message) of each send that a node acknowledged.
+    sends: BTreeMap<String, Vec<(i64, i64)>>,
 }
 
 /// The known messages that a node's final polls did not return.
@@ -37,6 +40,23 @@ impl FinalPolls {
                 polls.entry(key).or_default().insert(*message);
             }
         }
+    }
+
+    /// Records that `node` acknowledged a send.
+    pub fn add_send(&mut self, node: &str, key: i64, message: i64) {
+        let sends = self.sends.entry(node.to_owned()).or_default();
+        sends.push((key, message));
+    }
+
+    /// Whether other nodes acknowledged sends, and the final polls at `node` returned none of them.
+    fn is_isolated(&self, node: &str) -> bool {
+        let peers = self.sends.iter().filter(|(peer, _)| *peer != node);
+        let mut sends = peers.flat_map(|(_, sends)| sends).peekable();
+        let is_returned = |(key, message): &(i64, i64)| {
+            let messages = self.returned[node].get(key);
+            messages.is_some_and(|it| it.contains(*message))
+        };
+        sends.peek().is_some() && !sends.any(is_returned)
     }
 
     /// Records that the final polls at `node` ended early.
@@ -65,7 +85,12 @@ impl FinalPolls {
                     was_or_were(missing.len()),
                     name_some(&missing)
                 );
-                problems.add_finding(Rule::Stricter, FindingKind::MissingData, text);
+                let rule = if unreached == 0 && self.is_isolated(node) {
+                    Rule::PlainlyWrong
+                } else {
+                    Rule::Stricter
+                };
+                problems.add_finding(rule, FindingKind::MissingData, text);
             } else if unreached > 0 {
                 let messages = plural(unreached, "message");
                 let text = format!("{node}'s final polls ran out of time with {messages} to go");

@@ -480,6 +480,41 @@ fn every_node_must_eventually_list_each_acknowledged_commit() {
 }
 
 #[test]
+fn only_a_commit_that_looseness_cannot_explain_is_plainly_wrong() {
+    for (listed, is_plainly_wrong) in [
+        (None, true),
+        (Some(1), true),
+        // The last commit wins, perhaps off by one.
+        (Some(4), false),
+        (Some(3), false),
+        // The next offset to read, and one that never existed.
+        (Some(10), false),
+        (Some(11), true),
+    ] {
+        let mut log = acknowledged(10);
+        for (at, offset) in [(20, 1), (22, 9), (24, 4)] {
+            commit(&mut log, at, offset);
+        }
+        let mut list = Operation::new(Kind::ListCommittedOffsets).at("n1", 30);
+        list.is_final = true;
+        log.handle_list_ok(&list, &[1], &listed.map(|it| (1, it)).into_iter().collect());
+
+        let found = log.verdict().problems.select(&[Rule::PlainlyWrong]);
+        assert_eq!(!found.is_empty(), is_plainly_wrong, "for {listed:?}");
+    }
+}
+
+#[test]
+fn final_polls_without_any_message_of_a_peer_are_plainly_wrong() {
+    for (returned, rule) in [(0, Rule::PlainlyWrong), (1, Rule::Stricter)] {
+        let mut log = acknowledged(3);
+        poll(&mut log, 100, "n1", 0, &THREE);
+        log.handle_final_poll("n2", &key_1(&THREE[..returned]));
+        log.verdict().problems.select(&[rule])[0].assert_contains("n2 is missing");
+    }
+}
+
+#[test]
 fn stable_latency_ends_when_the_last_stale_poll_starts() {
     // Messages 10, 11 and 12, known at 10, 11 and 12 ms.
     let mut log = acknowledged(3);

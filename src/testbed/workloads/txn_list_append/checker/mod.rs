@@ -197,7 +197,7 @@ impl Checker for Lists {
         let mut verdict = analysis.finish().verdict();
         if self.versions.iter().next().is_none() {
             let text = "no read was checked: no transaction read a written value";
-            verdict.warnings.push(text.into());
+            verdict.unchecked = Some(text.into());
         }
         if !is_complete {
             verdict.undecided.push(TOO_MANY_DEPENDENCIES.into());

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::HistoryAnalysis;
+use super::{Datum, HistoryAnalysis};
 use crate::workloads::transactions::graph;
 use crate::workloads::transactions::models::{Cycle, Order};
 use crate::workloads::{AnomalyKind, Rule};
@@ -15,11 +15,15 @@ use crate::workloads::{AnomalyKind, Rule};
 #[derive(Clone, Copy, Debug)]
 enum Reason {
     /// It read the value.
-    Read { key: i64, value: i64 },
+    Read { key: i64, value: Datum },
     /// It read the value and overwrote it with `next`.
-    Overwrote { key: i64, value: i64, next: i64 },
+    Overwrote { key: i64, value: Datum, next: Datum },
     /// It wrote `newest`, which the final reads returned.
-    Final { key: i64, value: i64, newest: i64 },
+    Final {
+        key: i64,
+        value: Datum,
+        newest: Datum,
+    },
 }
 
 /// Dependencies, keyed by (earlier, later) transaction.
@@ -206,7 +210,7 @@ impl HistoryAnalysis<'_> {
 struct EarlyRead {
     number: usize,
     key: i64,
-    value: i64,
+    value: Datum,
 }
 
 /// Lists the successors of each of `count` transactions.

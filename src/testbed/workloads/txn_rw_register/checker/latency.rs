@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{HistoryAnalysis, Value};
+use super::{Datum, HistoryAnalysis, Value};
 use crate::workloads::Mark;
 
 /// When the external reads of one version happened.
@@ -74,8 +74,8 @@ impl HistoryAnalysis<'_> {
     }
 
     /// The start of the last read of `key` that returned a version older than `value`.
-    fn last_miss(&self, read_versions: &ReadVersions, key: i64, value: i64) -> Option<Mark> {
-        let versions_of_key = read_versions.range((key, None)..=(key, Some(i64::MAX)));
+    fn last_miss(&self, read_versions: &ReadVersions, key: i64, value: Datum) -> Option<Mark> {
+        let versions_of_key = read_versions.range((key, None)..=(key, Some(Datum::MAX)));
         versions_of_key
             .filter(|&(&(_, returned), _)| self.is_older(key, returned, value))
             .map(|(_, times)| times.last_begun)

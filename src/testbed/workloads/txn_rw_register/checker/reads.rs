@@ -36,7 +36,9 @@ impl HistoryAnalysis<'_> {
     /// Checks every read of every acknowledged transaction, and reports non-integer values.
     pub(super) fn check_reads(&mut self) {
         for (reader, txn) in self.txns.iter().enumerate() {
-            let Some(reply) = txn.reply() else { continue };
+            if !txn.is_acknowledged() {
+                continue;
+            }
 
             // What the transaction's steps so far have shown of each key.
             let mut known: BTreeMap<i64, Known> = BTreeMap::new();
@@ -49,13 +51,6 @@ impl HistoryAnalysis<'_> {
                         self.check_read(Read { reader, key, value }, known.get(&key).copied());
                         known.entry(key).or_insert(Known::Read(value));
                     }
-                    RegisterOp::Other(key) | RegisterOp::OtherWrite(key) => {
-                        self.problems.add_stricter(format!(
-                            "T{reader} at {} has a value for key {key} that is not a 64-bit \
-                             integer",
-                            reply.node
-                        ));
-                    }
                 }
             }
         }
@@ -63,6 +58,14 @@ impl HistoryAnalysis<'_> {
 
     /// Checks one read. `known` is what its transaction's earlier steps have shown of the key.
     fn check_read(&mut self, read: Read, known: Option<Known>) {
+        if let Some(value) = read.value.filter(|it| !it.is_integer()) {
+            self.problems.add_plainly_wrong(format!(
+                "{} read {value} from key {}, but clients write only 64-bit integers",
+                self.name_txn(read.reader),
+                read.key
+            ));
+        }
+
         // The value is the transaction's own, or was checked when it was first read.
         if known.is_some_and(|known| known.value() == read.value) {
             return;
@@ -75,7 +78,7 @@ impl HistoryAnalysis<'_> {
         // The remaining rules are stricter than Maelstrom's.
         match known {
             Some(known) => self.report_changed_value(read, known),
-            None => self.check_origin(read),
+            None => self.check_future_read(read),
         }
     }
 
@@ -124,16 +127,11 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// Reports an external read of a value that nobody wrote, or that the reader only writes later.
-    fn check_origin(&mut self, Read { reader, key, value }: Read) {
+    /// Reports an external read of a value that the reader only writes later.
+    fn check_future_read(&mut self, Read { reader, key, value }: Read) {
         let Some(value) = value else { return };
         let writer = self.writers.get(&(key, value)).copied();
-        if writer.is_none() {
-            self.problems.add_stricter(format!(
-                "{} read {value} from key {key}, which no transaction wrote",
-                self.name_txn(reader)
-            ));
-        } else if writer == Some(reader) {
+        if writer == Some(reader) {
             self.problems.add_stricter(format!(
                 "{} read {value} from key {key}, which it wrote only later",
                 self.name_txn(reader)

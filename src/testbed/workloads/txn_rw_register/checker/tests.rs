@@ -85,12 +85,6 @@ fn two_reads_of_a_key_in_one_transaction_must_agree() {
 }
 
 #[test]
-fn reports_a_read_of_an_unknown_value() {
-    verdict("wx1; rx9", "rx1")
-        .assert_problems(&["T1 at n1 read 9 from key 0, which no transaction wrote"]);
-}
-
-#[test]
 fn a_transaction_must_not_read_its_own_later_write() {
     let expected = "T0 at n0 read 1 from key 0, which it wrote only later";
     let problems = verdict("rx1 wx1", "rx1").problems.all();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{HistoryAnalysis, Value, format_value};
+use super::{Datum, HistoryAnalysis, Value, format_value};
 
 /// The maximum number of predecessors to follow. A key has only a few dozen versions, so this limit
 /// only matters if a node's replies form a cycle.
@@ -11,7 +11,7 @@ const MAX_CHAIN: usize = 1000;
 /// A write that a reader did not see, because it read an older version of the key.
 struct MissedWrite {
     key: i64,
-    written: i64,
+    written: Datum,
     /// What the reader got instead.
     returned: Value,
 }
@@ -19,14 +19,14 @@ struct MissedWrite {
 impl HistoryAnalysis<'_> {
     /// The version of `key` that preceded `value`, or `None` if that is unknown. This is the
     /// version that its writer read or, failing that, the one held by the writer's node.
-    pub(super) fn version_before(&self, key: i64, value: i64) -> Option<Value> {
+    pub(super) fn version_before(&self, key: i64, value: Datum) -> Option<Value> {
         let writer = self.version_writer(key, value)?;
         let read = self.reads[writer].get(&key).copied();
         read.or_else(|| self.held_at_start.get(&(writer, key)).copied())
     }
 
     /// Whether `older` is known to precede `value` in the version order for `key`.
-    pub(super) fn is_older(&self, key: i64, older: Value, value: i64) -> bool {
+    pub(super) fn is_older(&self, key: i64, older: Value, value: Datum) -> bool {
         // An empty key is older than every value.
         let Some(older) = older else {
             return true;
@@ -45,7 +45,7 @@ impl HistoryAnalysis<'_> {
     }
 
     /// Whether a chain of known predecessors leads from `value` back to `ancestor`.
-    fn descends_from(&self, key: i64, value: i64, ancestor: i64) -> bool {
+    fn descends_from(&self, key: i64, value: Datum, ancestor: Datum) -> bool {
         let mut current = value;
         for _ in 0..MAX_CHAIN {
             // The chain ends where the predecessor is unknown, or is the empty key.

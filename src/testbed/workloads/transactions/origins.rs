@@ -1,0 +1,134 @@
+//! Where the values that reads return come from. Whatever the consistency model, two things are
+//! [plainly wrong](Rule::PlainlyWrong):
+//!
+//! - A read returns a value that no client had sent.
+//! - A node never shows a write that was sent to another node. Partitions and slow replication can
+//!   explain that during the load, so the final reads decide.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hubcast::json::Json;
+
+use crate::workloads::{AnomalyKind, FindingKind, Operation, Problems, Rule, Verdict, elements};
+
+/// A key and a value.
+type Write = (i64, i64);
+
+#[derive(Debug, Default)]
+pub struct Origins {
+    /// The node that each write was sent to.
+    receivers: BTreeMap<Write, String>,
+    /// The nodes that have acknowledged a transaction.
+    nodes: BTreeMap<String, Node>,
+    /// The writes that some final read returned.
+    surviving: BTreeSet<Write>,
+    has_final_reads: bool,
+    invented: Problems,
+}
+
+#[derive(Debug, Default)]
+struct Node {
+    has_written: bool,
+    has_shown_peers_write: bool,
+    /// The keys of its successful final reads.
+    final_keys: BTreeSet<i64>,
+}
+
+/// The key and the value of each read in `txn`, or else of each write.
+fn select_steps<'a>(
+    txn: &'a Json<'a>,
+    are_reads: bool,
+) -> impl Iterator<Item = (i64, &'a Json<'a>)> {
+    let steps = elements(txn).unwrap_or_default().iter();
+    steps.filter_map(move |step| match step.as_array()? {
+        [kind, Json::Int(key), value] if (kind.as_str() == Some("r")) == are_reads => {
+            Some((*key, value))
+        }
+        _ => None,
+    })
+}
+
+/// The writes that a transaction requests.
+fn requested_writes(txn: &Operation) -> impl Iterator<Item = Write> {
+    select_steps(txn.field("txn"), false).filter_map(|(key, value)| Some((key, value.as_int()?)))
+}
+
+impl Origins {
+    pub fn handle_begin(&mut self, txn: &Operation) {
+        self.has_final_reads |= txn.is_final;
+        for write in requested_writes(txn) {
+            self.receivers.insert(write, txn.node.clone());
+        }
+    }
+
+    /// Traces the integers that the reads in a reply's `steps` returned, alone or in a list.
+    pub fn handle_ok(&mut self, txn: &Operation, steps: &Json<'_>) {
+        let node = self.nodes.entry(txn.node.clone()).or_default();
+        node.has_written |= requested_writes(txn).next().is_some();
+
+        for (key, read) in select_steps(steps, true) {
+            let values = read.as_array().unwrap_or(std::slice::from_ref(read));
+            let values = values.iter().filter_map(Json::as_int);
+            if txn.is_final {
+                node.final_keys.insert(key);
+                self.surviving.extend(values.clone().map(|it| (key, it)));
+            }
+
+            for value in values {
+                match self.receivers.get(&(key, value)) {
+                    Some(receiver) => node.has_shown_peers_write |= *receiver != txn.node,
+                    None => self.invented.add_plainly_wrong(format!(
+                        "T{} at {} read {value} from key {key}, which no client had sent",
+                        txn.id, txn.node
+                    )),
+                }
+            }
+        }
+    }
+
+    /// Whether some node has yet to show that its peers' writes reach it.
+    pub fn has_isolated_node(&self) -> bool {
+        self.isolated_nodes().next().is_some()
+    }
+
+    fn isolated_nodes(&self) -> impl Iterator<Item = (&String, &Node)> {
+        self.nodes.iter().filter(|&(name, node)| {
+            let mut peers = self.nodes.iter().filter(|(peer, _)| *peer != name);
+            !node.has_shown_peers_write && peers.any(|(_, peer)| peer.has_written)
+        })
+    }
+
+    /// Adds the problems to the `verdict` of the workload's checker.
+    pub fn report(&self, verdict: &mut Verdict) {
+        // The checker of lists finds most invented values itself, as Maelstrom does.
+        let kinds = [AnomalyKind::UnknownElement, AnomalyKind::NotAList];
+        let mut groups = verdict.problems.groups().iter();
+        if !groups.any(|group| group.check.is_one_of(&kinds)) {
+            verdict.problems.append(&self.invented);
+        }
+
+        // A node need not show writes that all nodes have overwritten.
+        for (name, node) in self.isolated_nodes() {
+            let missed = self.surviving.iter().find_map(|write @ (key, _)| {
+                let peer = self.receivers.get(write)?;
+                (peer != name && node.final_keys.contains(key)).then_some((write, peer))
+            });
+            if let Some(((key, value), peer)) = missed {
+                let text = format!(
+                    "{name} showed none of its peers' writes: even its final read of key {key} \
+                     lacks {value}, which was written at {peer}"
+                );
+                let problems = &mut verdict.problems;
+                problems.add_finding(Rule::PlainlyWrong, FindingKind::MissingData, text);
+            }
+        }
+
+        if self.has_final_reads {
+            let readers = self
+                .nodes
+                .iter()
+                .filter(|(_, it)| !it.final_keys.is_empty());
+            verdict.final_readers = Some(readers.map(|(name, _)| name.clone()).collect());
+        }
+    }
+}
