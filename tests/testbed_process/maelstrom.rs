@@ -419,12 +419,12 @@ fn a_checkers_exception_fails_a_node_only_if_it_may_be_the_cause() {
 
 #[test]
 fn a_missed_limit_is_inconclusive_if_maelstrom_fell_short_of_the_load() {
-    for (operations, status, verdict) in [(900, 0, "INCONCLUSIVE: "), (1900, 1, "FAIL: ")] {
+    for (operations, verdict) in [(900, "INCONCLUSIVE: "), (1900, "FAIL: ")] {
         let stats = format!("{{:stats {{:valid? true, :count {operations}}}, :net");
         let script = MAELSTROM
             .replace("{:net", &stats)
             .replace("1 371", "1 2287");
-        let stdout = run_on_stub(status, "jvm-busy", "efficient", &script).stdout;
+        let stdout = run_on_stub(1, "jvm-busy", "efficient", &script).stdout;
         stdout.assert_contains(verdict);
     }
 }

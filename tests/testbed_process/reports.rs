@@ -14,12 +14,7 @@ fn a_small_run_passes_and_writes_its_files() {
         &format!("efficient --node-count 5 {SHORT} --bin hubcast"),
     )
     .stdout;
-    // On a busy machine, stalls can push a real run past its latency limit.
-    let verdicts = ["\nPASS: ", "\nINCONCLUSIVE: "];
-    assert!(
-        verdicts.iter().any(|v| stdout.contains(v)),
-        "expected PASS or INCONCLUSIVE in:\n{stdout}"
-    );
+    stdout.assert_contains("\nPASS: ");
     stdout.assert_ends_with("\nreport: target/runs/efficient/report.html\n");
     let read = |name: &str| read(&format!("small/target/runs/efficient/{name}"));
     read("results.json").assert_starts_with(r#"{"valid":true,"command":"efficient","seed":1,"#);

@@ -25,6 +25,15 @@ pub fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::cannot_write(with_path(path)(error))
 }
 
+/// Writes one of a run's files. If that fails, no part of it is left, and the error names it.
+pub fn write_file(path: &Path, text: &str) -> io::Result<()> {
+    fs::write(path, text).map_err(|error| {
+        let _ = fs::remove_file(path);
+        let name = path.file_name().unwrap_or_default().display();
+        io::Error::new(error.kind(), format!("{name}: {error}"))
+    })
+}
+
 /// Enough bytes for the marker that ends a truncated file, with any time in it.
 const MARKER_ROOM: u64 = 64;
 
@@ -270,7 +279,8 @@ mod tests {
             let text = fs::read_to_string(dir.join(MESSAGES)).unwrap();
             let expected = "{\"t\":0,\"event\":\"heal\"}\n{\"event\":\"truncated\"}\n";
             assert_eq!(text, expected);
-            assert!(Files::read(dir).unwrap().parse().is_truncated);
+            let files = Files::read(dir).unwrap();
+            assert!(files.is_truncated() && files.parse().is_truncated);
         });
     }
 }

@@ -33,10 +33,10 @@ impl schedule::Runner for FakeRunner<'_> {
             .push(self.running.iter().map(|run| run.id).collect());
     }
 
-    fn wait(&mut self) -> Result<(&'static str, Summary), Failure> {
+    fn wait(&mut self) -> Result<(&'static str, schedule::Ended), Failure> {
         let run = self.running.pop().unwrap();
         let line = (self.summarize)(run).encode();
-        Ok((run.id, Summary::decode(&line).unwrap()))
+        Ok((run.id, Ok(Summary::decode(&line).unwrap())))
     }
 
     fn keep_files(&mut self, run: &Challenge) -> Result<PathBuf, Failure> {
@@ -293,7 +293,7 @@ fn a_challenge_without_a_program_is_skipped_unless_chosen() {
         let words = "has no program for 5b: a program is named after its challenge, 5b or 5b.py";
         error("--only 5b,3d").assert_contains(words);
         error("--only 3c").assert_contains("has no program for 3c: ");
-        scoreboard(&with_dir("--only 3c"), result).assert_contains("\nFAIL: 0 of 0 passed");
+        scoreboard(&with_dir("--only 3c"), result).assert_contains("\nNO VERDICT: 0 of 0");
     });
 }
 
@@ -610,7 +610,7 @@ fn the_scoreboard_does_not_depend_on_the_number_of_jobs() {
 fn runs_with_limits_go_first_and_alone_and_busy_runs_wait_for_a_core() {
     let mut summarize = |_: &Challenge| Summary::new(&Err(Failure::new("any result")), 80);
     let (runs, mut runner) = (parse("").runnable(), fake(&mut summarize));
-    schedule::run_all(&runs, Capacity::Cores(2), &mut runner, |_, _, _| Ok(())).unwrap();
+    schedule::run_all(&runs, Capacity::Cores(2), &mut runner, |_, _, _| ()).unwrap();
     let light = ["1", "3a", "3b", "3c", "4"];
     assert_eq!(runner.starts[..3], [["3d"], ["3e"], ["1"]]);
     let shared = ["1", "2", "3a", "3b", "3c", "3d-partition", "4"];

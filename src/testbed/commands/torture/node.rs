@@ -12,7 +12,7 @@ use hubcast::workload::Name;
 use super::plays::{Finding, Player, Symptom};
 use super::report::Report;
 use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
-use crate::commands::{handle_signals, stories::check_program};
+use crate::commands::{handle_signals, print_error, stories::check_program};
 use crate::nodes::choice::name_node;
 use crate::nodes::file_limit;
 use crate::nodes::program::{Kind, Program};
@@ -63,6 +63,7 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
         program,
         dir: dir.join("plays"),
         repeated: Default::default(),
+        unchecked: Default::default(),
     };
     player.delete_old_plays(&stories);
     handle_signals();
@@ -93,6 +94,15 @@ fn torture_and_report(
         report.screen.problems += &labeled(Style::Warning, "warning", &text);
     }
 
+    // A play that could not be checked leaves no verdict but FAIL.
+    if let (Ok(worst), Some(failure)) = (&worst, player.unchecked.get()) {
+        if !matches!(worst, Some((Verdict::Broken(_), _))) {
+            return Err(failure.clone());
+        }
+        let text = format!("in some plays, {failure}");
+        report.screen.problems += &labeled(Style::Warning, "warning", &text);
+    }
+
     match worst {
         Ok(None) => {
             let text = format!("{count} stories did not break {bin}");
@@ -101,7 +111,10 @@ fn torture_and_report(
         }
         Ok(Some((verdict, Problem { story, finding }))) => {
             let outcome = verdict.outcome();
-            report.add_story(story, &finding)?;
+            match report.add_story(story, &finding) {
+                Err(failure) if outcome == Outcome::Fail => print_error(&failure.text),
+                saved => saved?,
+            }
             report.finish(describe_verdict(verdict, story, &finding));
             Ok(outcome == Outcome::Pass)
         }

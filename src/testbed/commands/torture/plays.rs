@@ -9,13 +9,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use crate::commands::stories::story_options;
 use crate::commands::{check_for_signal, job};
-use crate::explain::ExplainedRun;
 use crate::nodes::program::Program;
 use crate::nodes::{file_limit, locked};
 use crate::recording::cleanup::{self, NodeFiles};
@@ -48,6 +47,8 @@ pub struct Player<'a> {
     pub dir: PathBuf,
     /// For each attempt that was repeated, what happened and where its files are.
     pub repeated: Mutex<Vec<String>>,
+    /// Why the first play that could not be checked has no verdict. Such a play has no finding.
+    pub unchecked: OnceLock<Failure>,
 }
 
 /// A play in progress.
@@ -239,7 +240,7 @@ impl Player<'_> {
 
         // `play_all` shows the progress of all plays together.
         let progress = ProgressLine::Hidden;
-        let explain = |(result, _recording)| ExplainedRun::new(result, dir);
+        let explain = |(result, _recording)| job::explain(result, dir);
         let ended = if options.virtual_time {
             run_virtual(options, recording, Some(dir), progress).map(explain)
         } else {
@@ -255,9 +256,11 @@ impl Player<'_> {
         };
 
         match ended {
-            Ok(result) => {
-                let files = Files::read(dir).map_err(Failure::new)?;
-                Ok(check(story, &result, &files))
+            Ok(Ok(result)) => Ok(check(story, &result, Files::read(dir).ok().as_ref())),
+            // Another play may yet fail.
+            Ok(Err(failure)) => {
+                let _ = self.unchecked.set(failure);
+                Ok(None)
             }
             Err(failure) if failure.node.is_some() && has_begun.load(Ordering::Relaxed) => {
                 Ok(Some(Finding::abort(&failure)))

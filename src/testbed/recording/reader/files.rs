@@ -49,6 +49,17 @@ impl Files {
         self.messages.size() + self.history.size()
     }
 
+    /// Whether either file has reached its size limit.
+    pub fn is_truncated(&self) -> bool {
+        let mut marker = Vec::new();
+        RunEvent::<&[u8]>::Truncated.encode(Instant::ZERO, &mut marker);
+
+        [&self.messages, &self.history].iter().any(|stream| {
+            let mut last = stream.lines(stream.size().saturating_sub(marker.len() as u64));
+            matches!(last.next(), Some(Ok(line)) if line.text == marker)
+        })
+    }
+
     /// Ignores all but the start of the run, as far as about `bytes` of its messages go. Returns
     /// when that part ends, or `None` if it is the whole run.
     pub fn keep_start(&mut self, bytes: u64) -> Option<Instant> {

@@ -111,9 +111,9 @@ impl RunResult {
         self.options.rules.story.as_ref().is_none_or(Story::is_test)
     }
 
-    /// Whether a single run exits with 0.
+    /// Whether the run exits with 0: it passes, or is no test.
     pub fn exits_successfully(&self) -> bool {
-        !self.has_verdict() || self.ranking().exits_successfully()
+        !self.has_verdict() || self.passes()
     }
 
     /// Whether a latency limit is enforced, but no value became stable.

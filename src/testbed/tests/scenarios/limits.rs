@@ -150,7 +150,7 @@ fn run_with_stalls(start_ms: u64, count: u64, edit: impl FnOnce(&mut RunResult))
 fn a_testbed_that_stalls_for_a_quarter_of_the_load_measures_nothing() {
     let starved = run_with_stalls(0, 50, |_| ());
     assert_eq!(starved.outcome(), Outcome::Inconclusive);
-    assert!(starved.exits_successfully() && starved.missed_limits.is_empty());
+    assert!(!starved.exits_successfully() && starved.missed_limits.is_empty());
 
     for measured in [
         run_with_stalls(0, 49, |_| ()),

@@ -94,6 +94,27 @@ impl Finding {
         }
     }
 
+    /// The finding for a run that has failed, and whose recording is cut or gone. Nothing then
+    /// rules out that the nodes only need more time.
+    fn without_recording(story: &BuiltIn, result: &ExplainedRun) -> Finding {
+        let (ranking, layout) = (result.ranking(), Layout::for_terminal());
+        let mut outcomes = result.counts.kinds.iter().map(|kind| &kind.outcomes);
+        let has_unknown_outcome = outcomes.any(|it| it.ok + it.failed < it.all());
+
+        let symptom = if ranking.has(FindingKind::WrongReply) {
+            Symptom::WrongReply
+        } else if has_unknown_outcome && may_wait_for_network(story) {
+            Symptom::Timeouts
+        } else {
+            Symptom::Incomplete
+        };
+
+        Finding {
+            evidence: collect_evidence(result, None, result.findings_in_stderr(layout), layout),
+            ..Finding::new(symptom, result.problem_texts().join("; "), &ranking)
+        }
+    }
+
     fn new(symptom: Symptom, summary: String, ranking: &Ranking) -> Finding {
         Finding {
             summary,
@@ -108,8 +129,13 @@ impl Finding {
     }
 }
 
-/// The finding for a story's run. Returns `None` if there is nothing to report.
-pub fn check(story: &BuiltIn, result: &ExplainedRun, files: &Files) -> Option<Finding> {
+/// The finding for a story's run. Returns `None` if there is nothing to report. Only a run that has
+/// failed may lack its `files`.
+pub fn check(story: &BuiltIn, result: &ExplainedRun, files: Option<&Files>) -> Option<Finding> {
+    let Some(files) = files.filter(|files| !files.is_truncated()) else {
+        return Some(Finding::without_recording(story, result));
+    };
+
     let (run, ranking) = (files.parse(), result.ranking());
     let warnings = find_warnings(story, result, &run);
 
@@ -245,7 +271,8 @@ fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> S
     }
 
     let has_right_replies = result.tolerated_wrong_replies().is_empty();
-    if has_right_replies && may_wait_for_network(story, run) && has_only_timeouts(&ranking, run) {
+    let may_have_waited = may_wait_for_network(story) && run.has_server_traffic();
+    if has_right_replies && may_have_waited && has_only_timeouts(&ranking, run) {
         Symptom::Timeouts
     } else {
         Symptom::Other
@@ -254,10 +281,8 @@ fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> S
 
 /// Whether the story's latency can have delayed a reply. That happens only if the node asks others
 /// before it replies, which `broadcast` need not.
-fn may_wait_for_network(story: &BuiltIn, run: &Recorded<'_>) -> bool {
-    story.parsed.subject() != Subject::Broadcast
-        && !story.parsed.latency.is_zero()
-        && run.has_server_traffic()
+fn may_wait_for_network(story: &BuiltIn) -> bool {
+    story.parsed.subject() != Subject::Broadcast && !story.parsed.latency.is_zero()
 }
 
 /// Whether timeouts can explain everything that went wrong. A node may turn a call that took too
