@@ -329,6 +329,10 @@ fn must_be_served(plan: &Plan, effect: &FaultEffect, node: usize) -> bool {
         return is_connected(node, node);
     }
     let voters = plan.nodes.min(MAX_VOTERS);
+    if voters == 2 && !plan.has_journals() {
+        // The first voter is a majority, but a write needs a second copy.
+        return is_connected(0, 1);
+    }
     (0..voters).any(|voter| {
         is_connected(node, voter) && is_majority(voters, |&other| is_connected(voter, other))
     })
