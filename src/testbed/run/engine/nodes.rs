@@ -51,6 +51,8 @@ pub struct NodeSlot {
     up_since: Instant,
     /// Whether the node was restarted and has not been sent its `init` yet.
     needs_init: bool,
+    /// Whether the restarted node has written to a server since it got its `init`.
+    has_spoken: bool,
     /// The `topology` after a restart, while a story's clients wait for its reply. A node that
     /// handles messages concurrently might otherwise handle their requests first.
     open_topology: Option<RequestId>,
@@ -160,6 +162,7 @@ impl NodeSlot {
         self.state = State::Starting;
         self.started_at = now;
         self.needs_init = true;
+        self.has_spoken = false;
         self.early_requests = 0;
         self.restarts += 1;
         self.incarnation()
@@ -169,6 +172,16 @@ impl NodeSlot {
     pub fn come_up(&mut self, now: Instant) -> Vec<BufferedLine> {
         self.state = State::Up;
         self.up_since = now;
+        std::mem::take(&mut self.buffered)
+    }
+
+    /// Notes that the node has written to a server. If it is starting, its `init_ok` may depend on
+    /// the reply, so this returns its buffered messages, and later ones are let through.
+    pub fn note_send(&mut self) -> Vec<BufferedLine> {
+        if self.state != State::Starting || self.needs_init {
+            return Vec::new();
+        }
+        self.has_spoken = true;
         std::mem::take(&mut self.buffered)
     }
 
@@ -196,6 +209,7 @@ impl NodeSlot {
                 self.early_requests += usize::from(self.needs_init);
                 Admission::Write(line)
             }
+            (State::Starting, _) if self.has_spoken => Admission::Write(line),
             _ if self.buffered.len() < MAX_BUFFERED => {
                 self.buffered.push(BufferedLine { origin, line });
                 Admission::Buffered

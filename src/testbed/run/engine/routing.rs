@@ -17,7 +17,7 @@ use super::lines::{
     Line, can_continue_after, describe_absent_dest, invalid_line, malformed, quote,
 };
 use super::net_log::{log_recv, log_send};
-use super::nodes::{Admission, NodeSlot};
+use super::nodes::{Admission, BufferedLine, NodeSlot};
 use super::replies::add_link_counters;
 use super::silence::Sent;
 use super::transport::Route;
@@ -129,6 +129,9 @@ impl Engine<'_> {
                 line.to_vec()
             };
             self.transmit(now, route, &line)?;
+            for BufferedLine { origin, line } in self.nodes[node].note_send() {
+                self.deliver_line(now, node, origin, line)?;
+            }
             return self
                 .snapshots
                 .watch_sender(node, &self.nodes, self.host, &mut self.clients);
