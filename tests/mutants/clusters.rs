@@ -40,10 +40,10 @@ pub const CLUSTERS: &[Patch] = &[
         wrong: "epoch < *first && false",
     },
     Patch {
-        name: "a new cluster on a slow network starts with an election",
+        name: "a voter accepts requests for ever while another is absent",
         file: JOIN,
-        right: "(now - completed_at) * 2",
-        wrong: "(now - completed_at) / 1000",
+        right: "now >= at + PATIENCE",
+        wrong: "now >= at + PATIENCE * 1000",
     },
     Patch {
         name: "init_ok does not wait for the roll call",

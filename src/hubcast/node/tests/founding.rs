@@ -3,6 +3,7 @@
 use super::clusters::{assert_writes, await_reply, read, start};
 use super::line;
 use super::network::{Network, config, ms};
+use crate::event::Event;
 use crate::item::Name;
 use crate::node::{AnyNode, build_node};
 use crate::test_text::Text;
@@ -44,6 +45,28 @@ fn every_node_names_the_voters_that_a_new_cluster_lacks() {
         let number = network.write(node, 0, 1);
         await_reply(&mut network, number).assert_contains("no reply from n2, n4,");
     }
+}
+
+/// At this latency, `lin-kv` sends no error at a request's deadline, because it would be too late.
+#[test]
+fn voter_rejects_requests_while_another_stays_absent() {
+    let mut network = Network::new(Name::LinKv, 3, ms(50));
+    network.isolate(2);
+    network.run(ms(1300));
+    read(&mut network, 1).assert_contains_all(&[r#""code":11"#, "no reply from n2,"]);
+}
+
+#[test]
+fn cluster_on_a_slow_network_is_founded_without_an_election() {
+    let mut network = Network::new(Name::LinKv, 3, ms(600));
+    network.write(1, 0, 1);
+    network.run(ms(20_000));
+    let events = std::iter::from_fn(|| network.nodes[1].poll_event());
+    let terms = events.filter_map(|event| match event {
+        Event::Leader { term, .. } => Some(term),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(terms), [0]);
 }
 
 #[test]

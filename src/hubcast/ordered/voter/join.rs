@@ -20,14 +20,17 @@ use crate::time::Instant;
 /// by then, so retries cost nothing.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
+/// How long a voter accepts commands while its roll call makes no progress.
+const PATIENCE: Duration = Duration::from_secs(1);
+
 /// The state of a voter that is asking the others whether the cluster exists.
 #[derive(Clone, Debug)]
 pub(super) struct Joining {
     pub roll_call: RollCall,
     /// When to greet the others.
     pub greet_at: Instant,
-    /// When the roll became complete.
-    completed_at: Option<Instant>,
+    /// When the first greetings were sent, or later, when the roll became complete.
+    progress_at: Option<Instant>,
 }
 
 impl Joining {
@@ -35,23 +38,32 @@ impl Joining {
         Joining {
             roll_call,
             greet_at: Instant::ZERO,
-            completed_at: None,
+            progress_at: None,
         }
     }
 }
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
+    /// Whether the roll call has long lacked a voter, so that a command would wait in vain.
+    pub fn is_stuck_joining(&self, now: Instant) -> bool {
+        let Stage::Joining(joining) = &self.stage else {
+            return false;
+        };
+        joining.progress_at.is_some_and(|at| now >= at + PATIENCE)
+    }
+
     /// Counts a greeting in the roll call, or replies to it if that is over.
     pub(super) fn handle_greeting(&mut self, now: Instant, voter: usize, epoch: u64, roll: &Roll) {
         let Stage::Joining(joining) = &mut self.stage else {
             self.send(voter, Letter::Founders(self.founders.clone()));
             return;
         };
+        let was_complete = joining.roll_call.is_complete();
         joining.roll_call.handle_greeting(voter, epoch, roll);
 
         // The others are waiting for this roll.
-        if joining.roll_call.is_complete() && joining.completed_at.is_none() {
-            joining.completed_at = Some(now);
+        if joining.roll_call.is_complete() && !was_complete {
+            joining.progress_at = Some(now);
             joining.greet_at = now;
         }
         self.continue_joining(now);
@@ -71,9 +83,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         };
         let standing = joining.roll_call.standing();
-        let completed_at = joining.completed_at.unwrap_or(now);
 
         if joining.greet_at <= now {
+            joining.progress_at.get_or_insert(now);
             joining.greet_at = now + RETRY_DELAY;
             let greeting = Letter::Greeting(joining.roll_call.roll());
             let own = self.node.index;
@@ -86,10 +98,6 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             None => {}
             Some(Standing::Latecomer) => self.start(self.node.epoch),
             Some(Standing::Founder(roll)) => {
-                // The others' rolls took at least one way to get here. On a slow network, the
-                // default timeout would depose the first leader before its first message arrives.
-                self.timer.set_round_trip((now - completed_at) * 2);
-                self.timer.reset_duration();
                 self.founders = roll;
                 self.start(0);
             }

@@ -137,15 +137,10 @@ impl<C: Item + Eq> Timer<C> {
     /// Restarts the wait after a reply. A leader's timer keeps running, for the voters that have
     /// not replied.
     pub fn restart(&mut self, is_leading: bool) {
-        self.reset_duration();
+        self.timeout = self.base_timeout;
         if !is_leading {
             self.expires_at = None;
         }
-    }
-
-    /// Makes the next wait last one base timeout, without affecting a running timer.
-    pub fn reset_duration(&mut self) {
-        self.timeout = self.base_timeout;
     }
 
     /// The number of timeouts since `replica` last made progress.
@@ -294,7 +289,7 @@ impl<C: Item + Eq> Timer<C> {
     }
 
     /// Sets the base timeout to a little more than the round-trip `time`.
-    pub fn set_round_trip(&mut self, time: Duration) {
+    fn set_round_trip(&mut self, time: Duration) {
         self.base_timeout = (time * 5 / 4).clamp(MIN_TIMEOUT, MAX_BASE_TIMEOUT);
         self.election_backoff = 1;
     }
