@@ -3,6 +3,7 @@
 use std::fs;
 
 use crate::page::{DIR, LAPTOP, Page};
+use crate::play::write_node;
 use crate::processes::quote;
 
 /// Opens the report of a run in which `flood` fails.
@@ -129,3 +130,55 @@ fn the_report_has_the_warnings_of_a_passing_run() {
     );
     page.finish();
 }
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_value_has_a_trace_or_the_report_says_why() {
+    let page = &mut Page::start();
+    page.open_large("traced", "partition --virtual");
+    page.check(
+        "the last value has a trace, and the reason for its short stable latency",
+        "choose('value', 975);
+         hubcast.state.story === '975' && /: 0 ms. Regular reads ended/.test($('picked').textContent)",
+    );
+
+    let run =
+        "partition --node-count 3 --topology line --rate 2500 --time-limit 3 --nemesis-interval 1";
+    open_flood(page, "untraced", run);
+    page.check(
+        "the list of traces counts the values that it leaves out",
+        "all('#problems summary')[0].textContent.startsWith(`Traces of ${all('#problems .chips button').length} of `)",
+    );
+    page.check(
+        "a value without a trace has the command for one",
+        r"let value = 0;
+          do choose('value', ++value); while (hubcast.state.story !== null);
+          new RegExp(`no trace.*runs/partition ${value}`).test($('picked').textContent) || $('picked').textContent",
+    );
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_nodes_own_count_is_shown_as_it_was_sent() {
+    let page = &mut Page::start();
+    let node = write_node("counting.py", COUNTING_NODE);
+    let run = "workload broadcast --node-count 1 --time-limit 1 --rate 20 --quiet 0";
+    page.open_failed("counting", &format!("{run} --bin {node}"));
+    page.check_none(
+        "no reply has a list",
+        "hubcast.seek(0);
+         const texts = Array.from({length: 30}, () => ($('step').click(), $('json').textContent));
+         nonEmpty(texts.filter(text => text.includes('read_ok'))).filter(text => !text.includes('\"count\":3'))",
+    );
+    page.finish();
+}
+
+const COUNTING_NODE: &str = r#"#!/usr/bin/env python3
+import json, sys
+for message in map(json.loads, sys.stdin):
+    kind, id = message["body"]["type"], message["body"]["msg_id"]
+    body = {"type": kind + "_ok", "in_reply_to": id, **({"count": 3} if kind == "read" else {})}
+    reply = {"src": message["dest"], "dest": message["src"], "body": body}
+    print(json.dumps(reply, separators=",:"), flush=True)
+"#;

@@ -55,6 +55,7 @@ pub fn check_story(page: &mut Page) {
                      await drawn();
                      const outside = ['say', 'svg', 'lanes'].map(id => [id, $(id).getBoundingClientRect()]).filter(([, box]) => box.top < 0 || box.bottom > innerHeight || !box.height);
                      if (outside.length || parseFloat(getComputedStyle($('say')).fontSize) < 28 || $('time').checkVisibility()) return [k, outside];
+                     if ($('lanes').getBoundingClientRect().height < innerHeight / 8) return 'a low timeline';
                    }
                    return true;
                  })()",

@@ -1,6 +1,6 @@
 //! Checks presentation mode.
 
-use crate::page::{Page, SCREENS};
+use crate::page::{LAPTOP, Page, SCREENS};
 use crate::test_size::full_or_reduced;
 
 /// Checks presentation mode on each screen, at time `from` and after each of many steps. `step` is
@@ -116,6 +116,42 @@ fn a_presented_step_shows_what_it_tells() {
     page.finish();
 }
 
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_presented_report_is_steady_and_legible() {
+    let page = &mut Page::start();
+    page.open_large("steady", "partition --virtual");
+    page.resize(LAPTOP);
+    page.eval(TEXT_RECORDER);
+    page.press("t");
+    for (value, steps) in [("", 40), ("420", 6)] {
+        page.check_none(
+            &format!("value '{value}': lanes stay put, Page Up retraces Page Down, and no label is covered"),
+            &format!(
+                "(async () => {{
+                   choose('value', '{value}');
+                   const [shown, flaws] = [[], []];
+                   for (const key of ['PageDown', 'PageUp'].flatMap(key => Array({steps}).fill(key)).slice(0, -1)) {{
+                     const [before, {{top}}] = [hubcast.lanes, $('lamport').getBoundingClientRect()];
+                     written.length = 0;
+                     document.body.dispatchEvent(new KeyboardEvent('keydown', {{key, bubbles: true}}));
+                     await drawn();
+                     const {{lanes}} = hubcast;
+                     if (lanes.some((node, row) => ![-1, row].includes(before.indexOf(node)))) flaws.push(['rows', before, lanes]);
+                     if (top !== $('lamport').getBoundingClientRect().top) flaws.push(['moved']);
+                     if (key === 'PageDown') shown.push(lanes.join());
+                     else if (shown.pop() && shown.at(-1) !== lanes.join()) flaws.push(['back', shown.at(-1), lanes]);
+                     flaws.push(...outside());
+                   }}
+                   return flaws;
+                 }})()"
+            ),
+        );
+    }
+    page.save_viewport("steady");
+    page.finish();
+}
+
 /// JavaScript that records the position, size and canvas of all drawn text.
 const TEXT_RECORDER: &str = r"
 window.written = [];
@@ -128,14 +164,14 @@ CanvasRenderingContext2D.prototype.fillText = function (text, x, y) {
   }
   fill.call(this, text, x, y);
 };
-// Returns elements that overflow the screen, labels that overflow their picture, and overlapping names.
+// Returns elements that overflow the screen, labels that overflow their picture, and covered names.
 // The diagram clips labels that scroll out of it.
 window.outside = () => [...all('main *').filter(each => each.checkVisibility() && each.getClientRects().length).filter(each => {
     const box = each.getBoundingClientRect();
     return box.left < 0 || box.top < 0 || box.right > innerWidth + .5 || box.bottom > innerHeight + .5;
   }).map(each => [each.id || each.outerHTML.slice(0, 60)]),
   ...written.filter(each => each.top < -1 || each.bottom > each.height + 1 || (each.id !== 'lamport' && (each.left < -1 || each.right > each.width + 1))).map(each => [each.id, each.text]),
-  ...written.flatMap((one, k) => written.slice(k + 1).filter(other => one.id === 'tree' && other.id === 'tree' && [one, other].every(each => /^n\d+$/.test(each.text)) && one.text !== other.text
+  ...written.flatMap((one, k) => written.slice(k + 1).filter(other => one.id === 'tree' && other.id === 'tree' && [one, other].some(each => /^n\d+$/.test(each.text)) && one.text !== other.text
     && one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom).map(other => [one.text, other.text])),
   ...($('captiontext').scrollHeight > $('captiontext').clientHeight + 1 ? [['sentence']] : [])];
 // Returns each label's minimum and actual font size.

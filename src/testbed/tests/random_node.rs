@@ -199,13 +199,13 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
                 failure.node.is_some_and(|node| node < options.nodes.count),
                 "the failure should blame a node: {failure}"
             );
-            page::write_failure(&options, &failure, None, dir).unwrap();
+            page::write_failure(&options, &failure, dir).unwrap();
             return false;
         }
     };
     let result = ExplainedRun::new(result, dir);
     Json::parse(result.to_json().to_string().as_bytes()).unwrap();
-    page::write(&result, None, dir).unwrap();
+    page::write(&result, dir).unwrap();
     maelstrom::write(&result, &result.text(), dir).unwrap();
     let files = Files::read(dir).unwrap();
     let recorded = files.parse();

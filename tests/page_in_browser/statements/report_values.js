@@ -17,7 +17,7 @@ const nodesLacking = value =>
 
 const checkValueDetails = (value, gain) => {
   const {t, dest} = gain.request;
-  const [, sentences, table] = itemDetails(value);
+  const [, sentences, ...rest] = itemDetails(value);
 
   const lacking = nodesLacking(value);
   const final = wordIf(
@@ -29,13 +29,16 @@ const checkValueDetails = (value, gain) => {
   const stable = wordIf(
     'a stable value',
     known <= truth.end,
-    ` Its stable latency for clients is ${inMillis(latency)}.`,
+    ` Its stable latency lasts until the last read that missed it: ${inMillis(latency)}.`,
   );
+  const end = truth.asked.find(it => it.body.type in truth.outcome.operations).t + data.time_limit;
+  const isLate = [...gain.nodes].some(([, it]) => it.t > end && !(lacksCarriers() && it.carrier));
+  const late = ` Regular reads ended at ${inSeconds(end, 1)}, while it was still spreading.`;
   const start = `A client sent it to ${dest} at ${inSeconds(t)}.`;
   expect(
     'the spread of a value',
     sentences.textContent,
-    `${start} ${wordSpread(gain)}${final}${stable}`,
+    `${start} ${wordSpread(gain)}${final}${stable}${stable && isLate ? late : ''}`,
   );
   if (lacksCarriers()) return;
 
@@ -43,7 +46,7 @@ const checkValueDetails = (value, gain) => {
     const source = carrier ? `${kindOfMessage(carrier)} from ${carrier.src}` : 'its client';
     return `+${inMillis(at - t)}|${node}|${source}`;
   });
-  expect('the arrivals of a value', rowsOf(table), ['after|node|source', ...rows]);
+  expect('the arrivals of a value', rowsOf(rest.at(-1)), ['after|node|source', ...rows]);
 };
 
 const checkPickedValue = (value, {request, nodes}, t) => {

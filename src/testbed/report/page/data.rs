@@ -63,6 +63,7 @@ fn replay_members(result: &ExplainedRun, dir: &Path) -> io::Result<Vec<Member>> 
         ("has_integers", workload.is_set.to_string()),
         ("long_field", long_field.map_or("null".into(), string)),
         ("stable", list(stable)),
+        ("stable_count", verdict.stable.len().to_string()),
         ("has_all_lines", has_all_lines.to_string()),
         ("lines", string(&lines)),
     ])

@@ -15,8 +15,8 @@ use crate::explain::causes::{self, Explainer, Explanation};
 use crate::recording::reader::{Files, Recorded};
 use crate::workloads::entry;
 
-/// The size limit for explanations before packing, in bytes. The standard run fits in full.
-const MAX_EXPLANATIONS: usize = 400_000;
+/// The size limit for explanations before packing, in bytes. `partition` fits in full.
+const MAX_EXPLANATIONS: usize = 1_000_000;
 
 /// The largest recording that gets explanations, in bytes. A larger one takes seconds to read.
 const MAX_RECORDING: u64 = 30_000_000;

@@ -4,10 +4,8 @@ use super::data::{Member, list, string, strings};
 use crate::explain::ExplainedRun;
 
 /// The members `warnings`, `remarks`, `missed_limits`, and `late_values`, which those name.
-/// `early_warning` was printed before the run.
-pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member> {
-    let mut warnings = Vec::from_iter(early_warning.map(String::from));
-    warnings.extend(result.stall_warning());
+pub fn members(result: &ExplainedRun) -> Vec<Member> {
+    let mut warnings = Vec::from_iter(result.stall_warning());
     warnings.extend(result.warnings());
 
     let mut remarks = result.notes();
@@ -41,10 +39,9 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
 }
 
 /// The same members for a run that ended before it could be checked, and `has_ended_early`.
-pub fn members_after_early_end(early_warning: Option<&str>) -> Vec<Member> {
-    let warning = early_warning.map(|text| encode_warning(text, None));
+pub fn members_after_early_end() -> Vec<Member> {
     vec![
-        ("warnings", list(warning)),
+        ("warnings", strings(&[])),
         ("remarks", strings(&[])),
         ("missed_limits", strings(&[])),
         ("late_values", strings(&[])),

@@ -11,10 +11,11 @@ use crate::recording::event::{FINAL, RunEvent, Stage, client_number, text_of};
 use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::Stream;
 
-/// Two compressed lists. A client has the number that it uses in messages, and times are in
+/// Three compressed lists. A client has the number that it uses in messages, and times are in
 /// microseconds.
 ///
 /// - `timeouts`: `[client, time]` whenever a client gave up.
+/// - `unusable_replies`: `[client, time]` for each reply that left the outcome unknown.
 /// - `final_reads`: `[node, time, ranges]` for each final read of a set.
 ///
 /// # Errors
@@ -26,7 +27,7 @@ pub fn members(dir: &Path, nodes: usize) -> io::Result<Vec<Member>> {
         return Ok(Vec::new());
     }
 
-    let (mut timeouts, mut final_reads) = (Vec::new(), Vec::new());
+    let (mut timeouts, mut unusable, mut final_reads) = (Vec::new(), Vec::new(), Vec::new());
     let (mut pending, mut reads) = (BTreeMap::new(), ReadDecoder::default());
     Stream::open(&path)?.for_each(|entry| {
         let RunEvent::Operation {
@@ -43,8 +44,10 @@ pub fn members(dir: &Path, nodes: usize) -> io::Result<Vec<Member>> {
             pending.insert(client, (src, details.get(FINAL).is_some()));
         } else if let Some((src, is_final)) = pending.remove(&client) {
             let time = entry.time.as_micros();
-            if step == Stage::Timeout {
-                timeouts.push(format!("[{src},{time}]"));
+            match step {
+                Stage::Timeout => timeouts.push(format!("[{src},{time}]")),
+                Stage::Info => unusable.push(format!("[{src},{time}]")),
+                _ => {}
             }
             // The decoder needs every read, since one may build on the previous.
             if let Some(shown) = reads.decode(client, details).filter(|_| is_final) {
@@ -57,6 +60,7 @@ pub fn members(dir: &Path, nodes: usize) -> io::Result<Vec<Member>> {
 
     Ok(vec![
         ("timeouts", string(&pack(&list(timeouts)))),
+        ("unusable_replies", string(&pack(&list(unusable)))),
         ("final_reads", string(&pack(&list(final_reads)))),
     ])
 }

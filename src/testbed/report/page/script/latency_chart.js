@@ -50,6 +50,8 @@ const addLatencyChart = () => {
   const scope = data.has_all_lines ? '' : 'The chart has only the start of the run, but these figures cover all of it. ';
   const readsEnd = findEndOfLoad();
   const definition = `Stable latency lasts until the last read that misses ${withArticle(data.item)}. Regular reads end at ${formatSeconds(readsEnd, 1)}, so a wait beyond that is cut short here.`;
+  const omitted = data.stable_count - data.stable.length;
+  const room = omitted ? [`The chart has no room for ${formatNumber(omitted)} of the ${data.item}s.`] : [];
   const otherNetwork =
     data.limits_apply || !data.limits.length
       ? []
@@ -60,7 +62,7 @@ const addLatencyChart = () => {
 
   addChart({
     title: `Stable latency of each ${data.item}, ms`,
-    about: [scope + quantileText, definition, ...otherNetwork, ...higherLimits].join(' '),
+    about: [scope + quantileText, definition, ...room, ...otherNetwork, ...higherLimits].join(' '),
     legend: [
       ['delta', `${withArticle(data.item)}, at the time when a node accepted it`],
       ['line', 'median'],

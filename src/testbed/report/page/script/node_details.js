@@ -60,12 +60,23 @@ const describeLastRead = node => {
     : '';
 };
 
+// Returns a paragraph that says why the report has no trace of an item, or nothing if it has one.
+const explainMissingTrace = item => {
+  if (stories.has(itemText(item))) return [];
+  let reason = isNumbered ? 'it traces only what went wrong' : `it traces failed and stable ${ITEMS}, the slowest first, as many as fit`;
+  if (data.has_ended_early) reason = 'the run ended before it was checked';
+  const note = paragraph(`This report has no trace of it: ${reason}.`);
+  if (!isNumbered) note.append(' To get one, run ', element('code', {}, `${data.trace_command} ${item}`));
+  return [note];
+};
+
 // Lists when each node received an item, and from which node.
 const itemDetails = item => {
   const own = arrivals.get(item);
   if (!own) {
-    const reason = data.has_all_lines ? '' : ' (see what it left out, above)';
-    return [pickedHeading(`${capitalize(ITEM)} ${item}`), paragraph(`This page has no such ${ITEM}${reason}.`)]; // prettier-ignore
+    const heading = pickedHeading(`${capitalize(ITEM)} ${item}`);
+    if (data.has_all_lines) return [heading, paragraph(`This page has no such ${ITEM}.`)];
+    return [heading, paragraph(`The replay ends before any such ${ITEM}.`), ...explainMissingTrace(item)];
   }
   const [start, count, request] = [startOf(item), countNodes(own), addRequests.get(item)];
   const rows = own.map(([node, t, message]) => {
@@ -90,12 +101,15 @@ const itemDetails = item => {
   const lacking = finalReads.flatMap((read, node) => (read.has(item) ? [] : [node]));
   const final = lacking.length ? ` It is not in the final read of ${listNodes(lacking)}.` : '';
   const measured = isNumbered ? undefined : latencies.find(each => each.item === item);
-  const latency = measured
-    ? ` Its stable latency for clients is ${formatMillis(measured.latency)}.`
+  let latency = measured
+    ? ` Its stable latency lasts until the last read that missed it: ${formatMillis(measured.latency)}.`
     : '';
+  if (measured && own.at(-1)[1] > findEndOfLoad())
+    latency += ` Regular reads ended at ${formatSeconds(findEndOfLoad(), 1)}, while it was still spreading.`;
   return [
     pickedHeading(`${capitalize(ITEM)} ${item}`, seekButton('go to its start', start)),
     paragraph(`${beginning} ${spread}${final}${latency}`),
+    ...explainMissingTrace(item),
     table,
   ];
 };

@@ -147,10 +147,14 @@ const addRequest = (t, src, dest, {type, msg_id: id, message, element}, text, is
   addRow(requests, {text, answer: '', id, node, client, type, value, shown: -1, isDelayed});
 };
 
-// The recording replaces all fields of a long reply with a count. Its text must show that.
+const unusableReplies = new Set(unpackList(data.unusable_replies).map(([client, t]) => `c${client} ${t}`));
+
+// The recording replaces all fields of a long reply with a count. Its text must show that. If the
+// client found no list, the count is the node's own.
 const addReply = (t, src, dest, body, recorded) => {
   const {type, in_reply_to: id, count, ...others} = body;
-  const isShortened = data.long_field && Number.isInteger(count) && !Object.keys(others).length;
+  const hasList = /^(read|poll|txn)_ok$/.test(typeName(type)) && !unusableReplies.has(`${dest} ${t}`);
+  const isShortened = data.long_field && hasList && Number.isInteger(count) && !Object.keys(others).length;
   const gap = () => `"${data.long_field}":\u2039${plural(count, 'item')}, not shown\u203A`;
   const text = isShortened ? recorded.replace(`"count":${count}`, gap) : recorded;
   if (!Number.isInteger(id)) return addUselessReply(t, src, dest, text);

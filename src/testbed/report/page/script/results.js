@@ -119,14 +119,16 @@ const listProblems = () => {
   const problems = results.problems.filter(problem => !summary.includes(problem));
   const explained = problems.filter(isExplained);
   const others = problems.filter(problem => !isExplained(problem)).map(problemNote);
-  const items = (data.wrong_items ?? []).filter(item => stories.has(item));
+  const items = data.wrong_items ?? [];
   const buttons = items
+    .filter(item => stories.has(item))
     .slice(0, MAX_BUTTONS)
     .map(item => Object.assign(storyButton(item, item), {className: ''}));
   if (!explained.length && !buttons.length) return others;
   const rest = explained.length ? `, and ${plural(explained.length, 'more problem')}` : '';
   const name = isNumbered ? 'item' : ITEM;
-  const title = `Traces of ${plural(items.length, name)}${rest}`;
+  const share = buttons.length < items.length ? `${buttons.length} of ` : '';
+  const title = `Traces of ${share}${plural(items.length, name)}${rest}`;
   const folded = element(
     'details',
     {},

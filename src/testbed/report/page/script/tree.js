@@ -213,7 +213,7 @@ const fillLevel = (node, arrival) => {
 };
 
 const drawNodes = () => {
-  const {c, x, y, t, radius, radiusOf, height, arrived} = tree;
+  const {c, x, y, t, radius, radiusOf, arrived} = tree;
   const takenPlaces = []; // of names beside their node
   for (let node = 0; node < serverCount; node++) {
     const size = radiusOf(node);
@@ -238,12 +238,6 @@ const drawNodes = () => {
     c.strokeStyle = colours.ink;
     if (decisions[state.decision]?.node === node) drawRing(c, x(node), y(node), size + 5);
     if (radius >= 8 || isTalk) writeAtNode(node, arrival, isApart, takenPlaces);
-  }
-  if (isTalk && laneIndices.size < serverCount) {
-    c.fillStyle = colours.soft;
-    setFont(c, 16);
-    alignText(c, 'left', 'alphabetic');
-    c.fillText(`Lanes: ${laneIndices.size} of ${serverCount} nodes`, 2, height - 6);
   }
 };
 
@@ -464,6 +458,8 @@ const explainNumbers = () => {
   return hasReads ? ['N/M: the last read returned', `N of the M ${ITEMS} added`] : [];
 };
 
+const ARRIVAL_KEY = isNumbered ? '+ ms since its first message' : '+ ms since its client sent it';
+
 // Writes the partition and the key to the numbers into the left corner, and the hub's batch or the
 // picked item into the right one. On a telephone, one text is below the other.
 const drawCorners = () => {
@@ -489,8 +485,7 @@ const drawCorners = () => {
     c.fillText(`${ITEM} ${state.item} has reached ${count} of ${plural(nodeCount, 'node')}`, right, top);
     setFont(c, textSize(12));
     c.fillStyle = colours.soft;
-    const start = isNumbered ? '+ ms since its first message' : '+ ms since its client sent it';
-    c.fillText(start, right, top + (isTalk ? 22 : 17));
+    if (!isNarrow) c.fillText(ARRIVAL_KEY, right, top + 17);
   } else if (hasQueues && serverCount > 1) {
     state.hub = describeHub();
     setFont(c, textSize(12.5));

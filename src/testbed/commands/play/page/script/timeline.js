@@ -6,13 +6,19 @@ const GUTTER = 34;
 /** Long enough to show a drop together with its retransmission, which takes a second or two. */
 const MIN_SPAN = 4000;
 
+/** A presented timeline grows with the text, which is 14.4 pixels high in 1280 by 720. */
+const timelineScale = () =>
+  document.body.matches('.present')
+    ? Math.max(1, parseFloat(getComputedStyle(document.body).fontSize) / 14.4)
+    : 1;
+
 /** The timeline's first moment, its duration, and the width that this takes. */
 const timeWindow = () => {
   const span = Math.max(MIN_SPAN, 14 * run.latency);
   return {
     start: Math.max(0, t - span * 0.75),
     span,
-    width: Math.max(100, $('lanes').clientWidth - GUTTER - 12),
+    width: Math.max(100, $('lanes').clientWidth / timelineScale() - GUTTER - 12),
   };
 };
 
@@ -78,13 +84,15 @@ const drawTimeline = () => {
         `${Number((at / 1000).toFixed(3))} s`,
       ),
     );
-  $('lanes').style.height = `${bottom + 22}px`;
+  $('lanes').setAttribute('viewBox', `0 0 ${right} ${bottom + 22}`);
+  $('lanes').style.height = `${(bottom + 22) * timelineScale()}px`;
   $('lanes').replaceChildren(...parts);
 };
 
 /** @type {(event: MouseEvent) => void} */
 const seekInTimeline = event => {
   const {start, span, width} = timeWindow();
-  const offset = event.clientX - $('lanes').getBoundingClientRect().left - GUTTER - 6;
+  const offset =
+    (event.clientX - $('lanes').getBoundingClientRect().left) / timelineScale() - GUTTER - 6;
   goTo(Math.max(0, Math.min(run.end, start + (offset * span) / width)));
 };
