@@ -148,7 +148,7 @@ fn a_starved_testbed_does_not_blame_the_node() {
     let dir = empty_dir("starved");
     let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
     let child = spawn_with_pipes(as_job(testbed(&dir, &args)));
-    wait_until(|| dir.join("target/runs/test-echo/busy").exists());
+    wait_until(|| dir.join("target/runs/test-echo/node-files/busy").exists());
     // Each stop is too short to count as a suspension, which would postpone the timeout.
     // But three of them, all that count, exceed a second even if the sampler misses 40 ms of each.
     let script = format!(

@@ -27,17 +27,17 @@ fn suggests_flushing_when_a_node_buffers_its_output() {
 }
 
 #[test]
-fn nodes_resolve_relative_paths_against_the_run_directory() {
+fn nodes_resolve_relative_paths_against_their_own_directory() {
     let dir = empty_dir("log");
     fail_with_script(&dir, "echo hello >my.log; echo oops", ECHO);
-    let log = dir.join("target/runs/workload-echo/my.log");
+    let log = dir.join("target/runs/workload-echo/node-files/my.log");
     assert_eq!(fs::read_to_string(log).unwrap(), "hello\n");
 }
 
 #[test]
 fn a_missing_file_is_reported_with_the_working_directory() {
     let text = fail_with_script(&empty_dir("paths"), "exec ./other.sh", ECHO);
-    text.assert_contains("target/runs/workload-echo\n");
+    text.assert_contains("target/runs/workload-echo/node-files\n");
 }
 
 #[test]

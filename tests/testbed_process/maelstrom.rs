@@ -144,7 +144,9 @@ mkdir -p "$data"; echo value > "$data/n0.journal""#;
     for _ in 0..2 {
         let mut command = testbed(&directory, "crash --maelstrom");
         run_command(0, command.env("MAELSTROM", &script));
-        assert!(!read("maelstrom-journals/target/runs/maelstrom/data/n0.journal").is_empty());
+        assert!(
+            !read("maelstrom-journals/target/runs/maelstrom/node-files/data/n0.journal").is_empty()
+        );
     }
 }
 

@@ -173,7 +173,7 @@ fn real_nodes_survive_kills_and_pauses() {
                 --nemesis-interval 0.4";
     run(0, "killed", args);
     let read = |name: &str| read(&format!("killed/target/runs/crash/{name}"));
-    assert!(!read("data/n2.journal").is_empty());
+    assert!(!read("node-files/data/n2.journal").is_empty());
     let starts: usize = (0..3)
         .map(|node| read(&format!("node-logs/n{node}.log")))
         .map(|log| log.matches("event=restored").count())

@@ -73,7 +73,7 @@ fn real_nodes_restart_from_their_journals_in_other_workloads() {
                 --nemesis kill --nemesis-interval 0.4";
     let stdout = run(0, "killed-set", args).stdout;
     stdout.assert_contains("\nPASS: no values lost");
-    assert!(!read("killed-set/target/runs/workload-g-set/data/n2.journal").is_empty());
+    assert!(!read("killed-set/target/runs/workload-g-set/node-files/data/n2.journal").is_empty());
 }
 
 #[test]

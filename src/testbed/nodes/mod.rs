@@ -62,6 +62,9 @@ use intake::StoppedReader;
 pub use node_log::{GAP_NOTE, NodeLog, is_log_truncated, log_path, read_log, read_log_since};
 use stalls::Stall;
 
+/// The nodes' working directory, inside the run's. It is empty when a run starts.
+pub const NODE_FILES: &str = "node-files";
+
 /// Per-message snapshots stop once a node holds more than this many values. Each snapshot lists
 /// them all, so without a limit a story's cost would be quadratic in its length.
 pub const MAX_WATCHED: usize = 250;

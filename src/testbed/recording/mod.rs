@@ -6,6 +6,7 @@
 //! | `messages.jsonl` | every message and fault, and the testbed's own actions |
 //! | `history.jsonl` | when each operation began and ended |
 //! | `node-logs/n0.log` ... | each node's stderr; `n0.times` records when each line was read |
+//! | `node-files/` | whatever the nodes write to their working directory |
 //!
 //! [`event`] defines the format of both `.jsonl` files. [`writer`] writes the events, [`stream`]
 //! reads them back one at a time, and [`reader`] indexes a whole run. [`shown`] stores the results
@@ -24,8 +25,20 @@ pub mod stream;
 mod tests;
 pub mod writer;
 
+use std::path::Path;
+
+use crate::nodes::NODE_FILES;
+
 /// The log of a run's messages and faults.
 pub const MESSAGES: &str = "messages.jsonl";
 
 /// The log of client operations.
 pub const HISTORY: &str = "history.jsonl";
+
+/// The directory of the nodes' logs.
+pub const NODE_LOGS: &str = "node-logs";
+
+/// The full node's `--data-dir` for the run in `dir`.
+pub fn data_dir(dir: &Path) -> String {
+    dir.join(NODE_FILES).join("data").display().to_string()
+}

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::event::{NodeChange, RunEvent, Stage};
 use super::shown::ReadEncoder;
-use super::{HISTORY, MESSAGES};
+use super::{HISTORY, MESSAGES, NODE_FILES, NODE_LOGS};
 use crate::nodes::rlimit::Resource;
 use crate::support::failure::{Failure, with_path};
 use hubcast::json::{self, Object};
@@ -23,6 +23,24 @@ pub const MAX_FILE: u64 = 1 << 30;
 /// Turns an error from writing a run's files into a failure that names `path`.
 pub fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::cannot_write(with_path(path)(error))
+}
+
+/// Where to save a file without replacing one of the user's: `STEM.EXTENSION`, or else
+/// `STEM-2.EXTENSION` and so on. Only a file whose text `is_ours` may be replaced.
+pub fn choose_path(stem: &Path, extension: &str, is_ours: impl Fn(&str) -> bool) -> PathBuf {
+    let numbered = |number: u32| {
+        let mut path = stem.as_os_str().to_owned();
+        path.push(match number {
+            1 => format!(".{extension}"),
+            _ => format!("-{number}.{extension}"),
+        });
+        PathBuf::from(path)
+    };
+    let is_usable = |path: &PathBuf| match path.symlink_metadata() {
+        Ok(found) => found.is_file() && fs::read_to_string(path).is_ok_and(|it| is_ours(&it)),
+        Err(_) => true,
+    };
+    (1..).map(numbered).find(is_usable).unwrap_or_default()
 }
 
 /// Writes one of a run's files. If that fails, no part of it is left, and the error names it.
@@ -116,7 +134,9 @@ impl Recording {
 
         // Do not recreate a scratch directory that is being removed on exit.
         let guard = super::scratch::delay_removal();
-        fs::create_dir_all(dir.join("node-logs")).map_err(to_failure)?;
+        for name in [NODE_LOGS, NODE_FILES] {
+            fs::create_dir_all(dir.join(name)).map_err(to_failure)?;
+        }
         drop(guard);
 
         Ok(Recording {

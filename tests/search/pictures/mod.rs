@@ -99,7 +99,7 @@ fn draw_animation(dir: &Path, run: &str, seed: u64, facts: &Facts<'_>, cases: &m
     let until = until_ms.map_or(String::new(), |ms| format!("--until {}", ms as f64 / 1e3));
     let slower = animation::SLOWER;
     let args = format!("picture target/runs/{run} --values {count} --slower {slower} {until}");
-    run_command(0, testbed(dir, &args));
+    run_command(0, testbed(dir, &args).args(["-o", "picture.svg"]));
 
     let svg = fs::read_to_string(dir.join("picture.svg")).unwrap();
     truth.check(&Element::parse_all(&svg), cases);

@@ -10,8 +10,10 @@ use hubcast::time::Instant;
 
 use super::broadcasts;
 use crate::nodes::Host;
+use crate::nodes::NODE_FILES;
 use crate::nodes::processes::{Logging, Processes};
 use crate::nodes::queue::Queue;
+use crate::recording::NODE_LOGS;
 use crate::support::args::caller;
 use crate::support::failure::Failure;
 
@@ -74,7 +76,10 @@ pub fn measure(program: &Path, rate: u32) -> Result<String, Failure> {
 
 fn start(program: &Path) -> Result<Processes, Failure> {
     let dir = caller::runs_dir().join("bench");
-    fs::create_dir_all(dir.join("node-logs")).map_err(Failure::cannot("create the nodes' logs"))?;
+    for name in [NODE_LOGS, NODE_FILES] {
+        fs::create_dir_all(dir.join(name)).map_err(Failure::cannot_write)?;
+    }
+
     let args = vec!["--log".into(), "error".into()];
     let mut nodes = Processes::start(
         &NODES.map(String::from),

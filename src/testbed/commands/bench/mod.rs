@@ -13,7 +13,7 @@ use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::nodes::group::Group;
-use crate::recording::cleanup;
+use crate::recording::{cleanup, data_dir};
 use crate::support::args::caller;
 use crate::support::failure::Failure;
 use crate::support::rng::Rng;
@@ -68,8 +68,8 @@ impl Node {
         let mut command = Command::new(program);
         command.args(["--log", "error"]);
         if let Some(dir) = dir {
-            cleanup::delete_journal(dir, "n1");
-            command.arg("--data-dir").arg(dir);
+            cleanup::clear(dir).map_err(Failure::cannot_write)?;
+            command.args(["--data-dir", &data_dir(dir)]);
         }
         let mut process = Group::start(command.stdin(Stdio::piped()).stdout(Stdio::piped()))
             .map_err(Failure::cannot("start the node"))?;
@@ -364,7 +364,7 @@ fn measure_journal(program: &Path) -> Result<String, Failure> {
         text += &row(&format!("{name}, with a journal"), result);
     }
 
-    cleanup::delete_journal(&dir, "n1");
+    cleanup::delete_bulk(&dir, &[]);
     Ok(text)
 }
 

@@ -109,6 +109,23 @@ fn rejects_writes_foreign_hosts_and_malformed_requests() {
 }
 
 #[test]
+fn other_sites_may_link_to_a_page_but_not_load_it() {
+    for (site, destination, status) in [
+        ("cross-site", "script", "403"),
+        ("cross-site", "iframe", "403"),
+        ("same-site", "image", "403"),
+        ("cross-site", "document", "200"),
+        ("none", "document", "200"),
+        ("same-origin", "script", "200"),
+    ] {
+        let head = format!("Sec-Fetch-Site: {site}\r\nSec-Fetch-Dest: {destination}");
+        let response = send(&format!("GET / HTTP/1.1\r\n{head}"), "localhost:9000");
+        response.assert_starts_with(&format!("HTTP/1.1 {status} "));
+        response.assert_contains_all(&["Policy: same-origin", "Options: SAMEORIGIN"]);
+    }
+}
+
+#[test]
 fn a_busy_server_sends_the_body_that_it_announces() {
     let mut response = Vec::new();
     http::reject_as_busy(&mut response).unwrap();

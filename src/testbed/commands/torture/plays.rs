@@ -17,7 +17,7 @@ use crate::commands::stories::story_options;
 use crate::commands::{check_for_signal, job};
 use crate::nodes::program::Program;
 use crate::nodes::{file_limit, locked};
-use crate::recording::cleanup::{self, NodeFiles};
+use crate::recording::cleanup;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
@@ -77,8 +77,7 @@ impl Player<'_> {
         for play in cleanup::subdirectories(&self.dir) {
             let name = play.file_name().unwrap_or_default().to_string_lossy();
             if is_name_of_play(&name, stories) {
-                let _ = cleanup::clear(&play);
-                cleanup::delete(&play, &[]);
+                cleanup::delete_bulk(&play, &[]);
             }
         }
     }
@@ -245,8 +244,6 @@ impl Player<'_> {
             run_virtual(options, recording, Some(dir), progress).map(explain)
         } else {
             let program = job::find_program(Some(self.program))?;
-            // When this guard is dropped, it lists the nodes' new files for a later cleanup.
-            let _node_files = NodeFiles::watch(dir);
             let mut nodes = job::start_nodes(options, &program, dir)?;
             let ended = run(options, &mut nodes, recording, progress).map(explain);
             if ended.is_ok() {
@@ -254,6 +251,7 @@ impl Player<'_> {
             }
             ended
         };
+        cleanup::seal(dir);
 
         match ended {
             Ok(Ok(result)) => Ok(check(story, &result, Files::read(dir).ok().as_ref())),

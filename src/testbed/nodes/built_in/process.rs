@@ -11,6 +11,7 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use super::protocol::{NEEDS_REAL_TIME, NEVER, PROJECT, VERSION, read_number};
+use crate::nodes::NODE_FILES;
 use crate::nodes::poll::{self, POLLIN, PollFd};
 use crate::nodes::processes::error_hint;
 use crate::support::failure::Failure;
@@ -142,7 +143,7 @@ impl Stepper {
         // Without a backtrace, a panic inside std would not name the star's line.
         let mut command = Command::new(path);
         command.args(args).env("RUST_BACKTRACE", "1");
-        command.current_dir(dir.unwrap_or(Path::new(".")));
+        command.current_dir(dir.map_or(".".into(), |dir| dir.join(NODE_FILES)));
         let mut stepper = Stepper::spawn(command)
             .map_err(|error| refuse(&format!("{error}{}", error_hint(&error))))?;
 

@@ -14,7 +14,7 @@ pub const DATA_DIR: &str = "--data-dir";
 pub struct Launcher {
     pub program: PathBuf,
     pub args: Vec<String>,
-    /// The run's directory, which is the nodes' working directory.
+    /// The nodes' working directory.
     pub dir: PathBuf,
 }
 

@@ -11,7 +11,9 @@ use crate::tests::in_scratch_dir;
 /// Runs `test` on one node for each script.
 fn with_nodes(scripts: &[&str], test: impl FnOnce(&mut Processes)) {
     in_scratch_dir(|dir| {
-        fs::create_dir_all(dir.join("node-logs")).unwrap();
+        for name in ["node-logs", NODE_FILES] {
+            fs::create_dir_all(dir.join(name)).unwrap();
+        }
         let names = Vec::from_iter((0..scripts.len()).map(|node| format!("n{node}")));
         let args = vec!["-c".into(), r#"read -r script; eval "$script""#.into()];
         let logging = Logging::default();

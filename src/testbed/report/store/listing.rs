@@ -15,8 +15,8 @@ pub(super) const RUN: &str = "hubcastRun(\"";
 /// The prefix of a report entry, which only older versions write.
 pub(super) const PAGE: &str = "hubcastPage(";
 
-/// Records that the user has been warned about eviction.
-pub(super) const WARNED: &str = "// Older runs are deleted.";
+/// A line with which an older version's list may begin.
+const WARNED: &str = "// Older runs are deleted.";
 
 /// The first line of a new list.
 const HEADER: &str = "// The runs that hubcast keeps here.";
