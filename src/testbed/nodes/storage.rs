@@ -42,17 +42,24 @@ pub fn may_execute(path: &Path) -> bool {
     CString::new(path.as_os_str().as_bytes()).is_ok_and(is_allowed)
 }
 
+/// Names `ulimit -f`, if it is set and a program's exit status and stderr, `output`, point to it.
+pub fn find_size_limit(output: &str) -> Option<String> {
+    let (output, limit) = (output.to_lowercase(), size_limit());
+    let has_symptom = SIZE_LIMIT_SYMPTOMS.iter().any(|it| output.contains(it));
+    (limit < UNLIMITED && has_symptom)
+        .then(|| format!("ulimit -f allows only {limit} bytes per file"))
+}
+
+fn size_limit() -> u64 {
+    Resource::FileSize.limits().map_or(UNLIMITED, |it| it.soft)
+}
+
 /// Says why a program could not write a file, given its exit status and stderr as `output`.
 ///
-/// A program's word is not enough. Returns `None` unless `ulimit -f` is set, or the testbed
-/// cannot write in one of `dirs` either.
+/// A program's word is not enough. Returns `None` unless the testbed cannot write in one of `dirs`
+/// either.
 pub fn find_write_error(output: &str, dirs: &[&Path]) -> Option<String> {
     let output = output.to_lowercase();
-    let limit = Resource::FileSize.limits().map_or(UNLIMITED, |it| it.soft);
-    if limit < UNLIMITED && SIZE_LIMIT_SYMPTOMS.iter().any(|it| output.contains(it)) {
-        return Some(format!("ulimit -f allows only {limit} bytes per file"));
-    }
-
     let is_reported = |code: &i32| {
         let error = io::Error::from_raw_os_error(*code).to_string();
         let words = error.split(" (").next().unwrap_or(&error);
@@ -63,7 +70,7 @@ pub fn find_write_error(output: &str, dirs: &[&Path]) -> Option<String> {
     }
 
     dirs.iter().find_map(|dir| {
-        let error = try_writing(dir, TRIAL_SIZE.min(limit)).err()?;
+        let error = try_writing(dir, TRIAL_SIZE.min(size_limit())).err()?;
         let is_rejected = WRITE_ERRORS.contains(&error.raw_os_error()?);
         is_rejected.then(|| format!("{}: {error}", dir.display()))
     })
