@@ -107,6 +107,17 @@ const CASES: &[Case] = &[
             .passes_with(&["this run fails: n* with different steps: *[\"append\",*,..]"])],
     },
     Case {
+        behaviour: "shows a write only within its transaction",
+        bug: Sends(&["txn_ok"], |reply| {
+            let steps = || reply.list("txn").iter().filter_map(Json::as_array);
+            let first_step = |key| steps().find(|step| step[1].as_int() == Some(key));
+            let is_read_first = |key| first_step(key).unwrap()[0].as_str() == Some("r");
+            change_reads(reply, 2, Json::Null, is_read_first)
+        }),
+        runs: &[maelstrom(ALL, "workload txn-rw-register --node-count 2")
+            .fails_with(&["none of its peers' writes"])],
+    },
+    Case {
         behaviour: "stores nothing",
         bug: Sends(&["txn_ok"], |reply| {
             change_reads(reply, 2, Json::Null, |_| true)

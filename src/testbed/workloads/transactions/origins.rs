@@ -20,6 +20,8 @@ pub struct Origins {
     receivers: BTreeMap<Write, String>,
     /// The nodes that have acknowledged a transaction.
     nodes: BTreeMap<String, Node>,
+    /// The writes that were acknowledged.
+    acknowledged: BTreeSet<Write>,
     /// The writes that some final read returned.
     surviving: BTreeSet<Write>,
     has_final_reads: bool,
@@ -32,6 +34,8 @@ struct Node {
     has_shown_peers_write: bool,
     /// The keys of its successful final reads.
     final_keys: BTreeSet<i64>,
+    /// Those of them for which it returned no value.
+    empty_keys: BTreeSet<i64>,
 }
 
 /// The key and the value of each read in `txn`, or else of each write.
@@ -65,12 +69,15 @@ impl Origins {
     pub fn handle_ok(&mut self, txn: &Operation, steps: &Json<'_>) {
         let node = self.nodes.entry(txn.node.clone()).or_default();
         node.has_written |= requested_writes(txn).next().is_some();
+        self.acknowledged.extend(requested_writes(txn));
 
         for (key, read) in select_steps(steps, true) {
             let values = read.as_array().unwrap_or(std::slice::from_ref(read));
             let values = values.iter().filter_map(Json::as_int);
             if txn.is_final {
                 node.final_keys.insert(key);
+                let is_empty = elements(read).is_some_and(<[_]>::is_empty);
+                node.empty_keys.extend(is_empty.then_some(key));
                 self.surviving.extend(values.clone().map(|it| (key, it)));
             }
 
@@ -107,12 +114,19 @@ impl Origins {
             verdict.problems.append(&self.invented);
         }
 
-        // A node need not show writes that all nodes have overwritten.
+        // A node need not show writes that all nodes have overwritten. But nothing has overwritten
+        // a key that has no value.
         for (name, node) in self.isolated_nodes() {
-            let missed = self.surviving.iter().find_map(|write @ (key, _)| {
-                let peer = self.receivers.get(write)?;
-                (peer != name && node.final_keys.contains(key)).then_some((write, peer))
-            });
+            let acknowledged = self.acknowledged.iter();
+            let vanished = acknowledged.filter(|(key, _)| node.empty_keys.contains(key));
+            let missed = self
+                .surviving
+                .iter()
+                .chain(vanished)
+                .find_map(|write @ (key, _)| {
+                    let peer = self.receivers.get(write)?;
+                    (peer != name && node.final_keys.contains(key)).then_some((write, peer))
+                });
             if let Some(((key, value), peer)) = missed {
                 let text = format!(
                     "{name} showed none of its peers' writes: even its final read of key {key} \
