@@ -80,11 +80,16 @@ fn check_narrow(page: &mut Page, name: &str) {
     page.resize(WIDE);
 }
 
-/// Reloads the page, and checks that the story and the value 11 on n1 are still there.
-fn check_reload(page: &mut Page, name: &str) {
-    let before = page.eval("window.isStale = true; $('story').value");
+pub fn reload(page: &mut Page) {
+    page.eval("window.isStale = true");
     page.call("Page.reload", "{}");
     page.eval("until(() => !window.isStale && $('node-0'))");
+}
+
+/// Reloads the page, and checks that the story and the value 11 on n1 are still there.
+fn check_reload(page: &mut Page, name: &str) {
+    let before = page.eval("$('story').value");
+    reload(page);
     page.check(
         &format!("{name}: a reload keeps the story"),
         &format!("$('story').value === {before} || $('story').value"),

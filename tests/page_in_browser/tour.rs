@@ -118,11 +118,7 @@ fn a_change_ends_the_caption_until_it_is_undone() {
     let page = &mut Page::start();
     let session = open_session(page, "--bin star");
     page.eval(r"openStory('0 broadcast n1 11\n50 say All is well.\n').then(showNextCaption)");
-    for change in [
-        "toggleNode(1)",
-        "drop(run.messages[0])",
-        "(editor.value += '60 kill n0', editor.onchange())",
-    ] {
+    for change in ["toggleNode(1)", "drop(run.messages[0])"] {
         page.check(
             &format!("{change}: the caption goes, but stays in the past, and Undo restores it"),
             &format!(

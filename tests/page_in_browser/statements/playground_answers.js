@@ -24,7 +24,7 @@ const findLast = (truth, value) => {
 };
 
 const valueResultFacts = (truth, value) => {
-  const {at} = truth.given().find(each => valueIn(each) === value);
+  const {at} = truth.given().find(each => valueIn(each) === value) ?? {at: 0};
   if (!truth.running().every(node => truth.values(node))) return '';
   if (lacking(truth, value).length || !truth.running().length) return isOld(truth, at) ? '?' : '';
   return reachFacts(truth, `all ${Math.round(findLast(truth, value).at - at)}`);
@@ -32,7 +32,8 @@ const valueResultFacts = (truth, value) => {
 
 const valueRowFacts = (truth, request) => {
   const value = valueIn(request);
-  const offset = truth.isAcknowledged(request) ? request.reply.body.offset : undefined;
+  const isPlaced = request.at >= 0 && truth.isAcknowledged(request);
+  const offset = isPlaced ? request.reply.body.offset : undefined;
   const mark = node => (truth.values(node)?.includes(value) ? '\u25cf' : '\u25cb');
   return [
     offset === undefined ? value : `${value} offset ${offset}`,
@@ -61,15 +62,27 @@ const txnRowFacts = (truth, request, index) => {
   return [index, `n${request.to}`, txn, '?'];
 };
 
+/** The table's rows, and how many it leaves out. */
 const findRows = truth => {
   const given = truth.given();
-  if (truth.write === 'add') return given.length ? [sumRowFacts(truth)] : [];
-  if (truth.write === 'txn') return given.map((each, index) => txnRowFacts(truth, each, index));
-  return given.filter(valueIn).map(each => valueRowFacts(truth, each));
+  if (truth.write === 'add') return [given.length ? [sumRowFacts(truth)] : [], 0];
+  if (truth.write === 'txn') {
+    const rows = given.map((each, index) => txnRowFacts(truth, each, index));
+    return [rows.slice(-8), rows.slice(0, -8).length];
+  }
+
+  const isMissing = each => !truth.running().length || lacking(truth, valueIn(each)).length;
+  const values = truth.requests
+    .filter(each => valueIn(each) !== undefined)
+    .filter(each => (each.at < 0 ? isMissing(each) : given.includes(each)));
+  const omitted = values.filter(each => !isMissing(each)).slice(0, Math.max(0, values.length - 8));
+  const shown = values.filter(each => !omitted.includes(each));
+  return [shown.map(each => valueRowFacts(truth, each)), omitted.length];
 };
 
 const checkTable = truth => {
-  const [rows, recorded] = [all('#values tr:not(.names)'), findRows(truth).slice(-8)];
+  const [rows, [recorded, omitted]] = [all('#values tr:not(.names)'), findRows(truth)];
+  expect('table', parseInt(textsOf('#values .names .soft')[0]) || 0, omitted);
   const factsOf = cells => cells.map(cell => factsIn(`${cell}`).join(' '));
   const cellsOf = row => [...row.children];
   expect(

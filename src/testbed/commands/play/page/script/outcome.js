@@ -102,7 +102,8 @@ const describeSilence = () => {
   const shortfalls = findShortfalls();
   if (shortfalls.length) return `The nodes are silent, but ${shortfalls.join('. ')}.`;
   if (isTxn()) return 'The nodes are silent. Read from each one to see which writes it has.';
-  const hint = HINTS.find(([kind]) => !story.steps.some(step => step.kind === kind));
+  const hints = HINTS.filter(([kind]) => kind !== 'lose' || linkTool.value === 'drop');
+  const hint = hints.find(([kind]) => !story.steps.some(step => step.kind === kind));
   return `All is quiet. ${hint?.[1] ?? 'What next?'}`;
 };
 

@@ -1,5 +1,8 @@
-// The table "Who has what". The values of `warm` get no row. While a node is down, a row gives a
-// count, such as "2 of 3", instead of a time.
+// The table "Who has what". While a node is down, a row gives a count, such as "2 of 3", instead of
+// a time.
+
+/** How many rows the table has at most, unless more values than that are missing. */
+const MAX_ROWS = 8;
 
 /** @type {(item: string | number, label?: string) => HTMLElement} */
 const whyButton = (item, label = 'why?') =>
@@ -90,34 +93,49 @@ const valueCell = (node, value) => {
   return valuesOf(node).values.includes(value) ? cell('\u25cf', true) : cell('\u25cb');
 };
 
-/** @type {(request: ClientRequest) => Node | string} How far its value has spread since. */
-const valueResult = ({t: at, kind, value}) => {
+/** @typedef {Partial<ClientRequest> & {t: number}} Given A request, or a value of `warm`. */
+
+/** @type {(request: Given) => Node | string} How far its value has spread since. */
+const valueResult = ({t: at, value}) => {
   const running = allNodes().filter(node => !isDown(node));
   if (running.some(isUnread)) return '';
 
-  const item = kind === 'send' ? `0/${value}` : value;
+  const item = run.workload === 'kafka' ? `0/${value}` : value;
   if (!running.length || findMissing(value).length) return isOverdue(at) ? whyButton(item) : '';
 
   const last = Math.max(...running.map(node => firstHad(node, value) ?? at));
   return whyButton(item, describeReach(`all, ${Math.round(last - at)} ms`));
 };
 
-/** @type {(given: ClientRequest[]) => HTMLElement[]} */
-const valueRows = given =>
-  given
-    .filter(isValueRequest)
-    .slice(-8)
-    .map(request => {
-      const {value, offset, confirmed} = request;
-      const slot =
-        offset !== undefined && hasHappened(confirmed)
-          ? [' ', html('small', {}, `offset ${offset}`)]
-          : [];
-      const cells = allNodes().map(node => valueCell(node, value));
-      // A value that is sent twice spreads from its first request on.
-      const first = given.find(each => each.value === value) ?? request;
-      return tableRow([String(value), ...slot], cells, valueResult(first));
-    });
+/**
+ * Picks every missing value, even one of `warm`, and as many of the latest others as there is room for.
+ * @type {(given: ClientRequest[]) => Given[]}
+ */
+const pickValues = given => {
+  const held = allNodes()
+    .filter(node => !isDown(node))
+    .map(node => new Set(valuesOf(node).values));
+  /** @type {(request: Given) => boolean} */
+  const isMissing = ({value}) => !held.length || held.some(values => !values.has(value));
+  const all = [...run.warmValues.map(value => ({t: 0, value})).filter(isMissing), ...given];
+
+  let surplus = all.length - MAX_ROWS;
+  return all.filter(each => isMissing(each) || surplus-- <= 0);
+};
+
+/** @type {(picked: Given[], given: ClientRequest[]) => HTMLElement[]} */
+const valueRows = (picked, given) =>
+  picked.map(request => {
+    const {value, offset, confirmed} = request;
+    const slot =
+      offset !== undefined && hasHappened(confirmed)
+        ? [' ', html('small', {}, `offset ${offset}`)]
+        : [];
+    const cells = allNodes().map(node => valueCell(node, value));
+    // A value that is sent twice spreads from its first request on.
+    const first = given.find(each => each.value === value) ?? request;
+    return tableRow([String(value), ...slot], cells, valueResult(first));
+  });
 
 /** @type {(table: HTMLElement) => void} An item's button keeps the focus. */
 const replaceTable = table => {
@@ -129,12 +147,24 @@ const replaceTable = table => {
 
 const drawTable = () => {
   const given = pastRequests();
-  const rows = isTxn() ? txnRows(given).slice(-8) : isCounter() ? sumRow(given) : valueRows(given);
-  const names = allNodes().map(node => html('th', {}, `n${node}`));
-  const head = isTxn() ? [] : [html('tr', {class: 'names'}, cell(''), ...names, cell(''))];
-  const table = given.length
-    ? html('table', {}, ...head, ...rows)
-    : html('span', {class: 'soft small'}, 'Nothing yet.');
+  const values = given.filter(isValueRequest);
+  const picked = pickValues(values);
+  const rows = isTxn()
+    ? txnRows(given).slice(-MAX_ROWS)
+    : isCounter()
+      ? sumRow(given)
+      : valueRows(picked, values);
+  const omitted = isTxn()
+    ? given.length - rows.length
+    : values.length - picked.filter(each => each.kind).length;
+
+  const names = isTxn() ? [cell(''), cell('')] : allNodes().map(node => html('th', {}, `n${node}`));
+  const note = html('td', {class: 'soft'}, omitted ? `${omitted} not shown` : '');
+  const head = isTxn() && !omitted ? [] : [html('tr', {class: 'names'}, cell(''), ...names, note)];
+  const table =
+    given.length || picked.length
+      ? html('table', {}, ...head, ...rows)
+      : html('span', {class: 'soft small'}, 'Nothing yet.');
   // A button that is replaced between press and release gets no click.
   if (!table.isEqualNode($('values').firstChild)) replaceTable(table);
   $('polled').hidden = run.isInferred || isTxn();

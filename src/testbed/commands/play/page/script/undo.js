@@ -8,40 +8,60 @@
  * @property {number | null} shownEvent
  */
 
-/** @type {string[]} The last version is the current one. */
-let versions = [story.text];
-/** @type {Interruption[]} Those since the story was opened or edited by hand. */
+/**
+ * Each has the story that ran, and what the editor showed.
+ * @type {{text: string, typed: string}[]}
+ */
+let versions = [];
+/** @type {Interruption[]} Those since the story was opened. */
 let interruptions = [];
 
-/** Processes get typed text only with "Rerun". If something else replaces it, Undo restores it. */
-const keepTypedText = () => {
-  if (DATA.isLive && editor.value !== versions.at(-1)) versions.push(editor.value);
+/** Whether the editor has text that has not run. It shows each kind of line break as `\n`. */
+const isEdited = () => editor.value !== story.text.replace(/\r\n?/g, '\n');
+
+/** Every text that the user has typed, once it has left the editor or has run. */
+const typedTexts = () => [...typedMenu.options].slice(1).map(each => each.value);
+/** @type {(text: string) => void} */
+const addTypedText = text => {
+  if (!text.trim() || typedTexts().includes(text)) return;
+  const lastLine = clip(text.trim().split('\n').at(-1) ?? '', 30);
+  typedMenu.append(new Option(`Text ${typedMenu.length}, ending in: ${lastLine}`, text));
+  typedMenu.hidden = false;
 };
 
-/** @type {() => Interruption} */
-const newInterruption = () => ({t: stepEnd ?? t, shownEvent, depth: versions.length, count: 0});
+/** @type {(text: string) => void} The only way to replace the editor's text. */
+const setEditor = text => {
+  if (isEdited()) addTypedText(editor.value);
+  editor.value = text;
+};
 
 /**
  * Keeps only this many versions. If that undoes an interruption, it returns to that moment.
  * @type {(depth: number) => Promise<void>}
  */
 const revert = async depth => {
+  const {text, typed} = versions[depth] ?? {text: story.text, typed: editor.value};
+  const isRerun = text !== story.text;
+  if (isRerun && !(await change('story', text))) return;
+  setEditor(typed);
+  versions.splice(depth);
+
   const restored = interruptions.find(each => each.depth >= depth);
   interruptions = interruptions.filter(each => each.depth < depth);
-  // It becomes a version again if the server accepts it.
-  [editor.value] = versions.splice(depth - 1);
-  if (!(await submit(editor.value)) || !restored || DATA.isLive) return;
+  if (DATA.isLive && isRerun) replayEnd = restored?.t ?? lastStepBy(Infinity);
+  if (!restored || DATA.isLive) return;
 
   goTo(restored.t);
   ({shownEvent} = restored);
 };
 
-/** Takes back the last change, once it is done. An edit that the server rejected counts as one. */
-const undo = async () => {
-  for (let pending; pending !== changes; ) await (pending = changes);
-  const depth = versions.length - Number(editor.value === versions.at(-1));
-  if (depth > 0) await revert(depth);
-};
+/** Takes back the last change. Typing counts as one. */
+const undo = () =>
+  enqueue(() => {
+    if (!isEdited()) return versions.length && revert(versions.length - 1);
+    if (!hasEnded) showError(abortReason, true);
+    return setEditor(story.text);
+  });
 
 /** Offers to undo the last action that discarded events, and any actions since. */
 const drawDiscard = () => {
@@ -51,5 +71,5 @@ const drawDiscard = () => {
     $('discarded'),
     last ? `Your action discarded ${plural(last.count, 'later event')}.` : '',
   );
-  $('restore').onclick = () => last && revert(last.depth);
+  $('restore').onclick = () => last && enqueue(() => revert(last.depth));
 };

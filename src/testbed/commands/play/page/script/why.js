@@ -127,7 +127,7 @@ const explain = async item => {
   if ((!isAtEnd() && !isFollowing) || missing.some(isPending)) return soFar;
   const faults = missing.length ? describeFaults() : [];
   /** @type {string | undefined} */
-  const text = DATA.whys ? DATA.whys[item] : (await ask(`why/${item}`)).text;
+  const text = DATA.whys ? DATA.whys[item] : (await post(`why/${item}`, story.text)).text;
   return (
     text?.replace(/\.?(?=\n\n|$)/, end => (faults.length ? `. ${faults.join(' ')}` : end)) ?? soFar
   );
