@@ -90,7 +90,8 @@ const valueCell = (node, value) => {
   // A node that is down neither has a value nor is missing it.
   if (isDown(node)) return cell('\u2013');
   if (isUnread(node)) return cell('?');
-  return valuesOf(node).values.includes(value) ? cell('\u25cf', true) : cell('\u25cb');
+  if (valuesOf(node).values.includes(value)) return cell('\u25cf', true);
+  return html('td', {class: 'lacks'}, '\u25cb');
 };
 
 /** @typedef {Partial<ClientRequest> & {t: number}} Given A request, or a value of `warm`. */
