@@ -2,6 +2,9 @@
 
 /** The log's items that are only named: by their field, the facts in a sentence and on a pill. */
 const NAMED_ITEMS = {
+  roll: ['roll', 'roll'],
+  founders: ['founders', 'founders'],
+  absent: ['absent', 'absent'],
   hello: ['greeting', 'hello'],
   admit: ['admission', 'admit?'],
   gaps: ['gaps', 'gaps'],

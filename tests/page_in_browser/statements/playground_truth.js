@@ -65,7 +65,10 @@ class Truth {
 
     const isInit = ({message}) => message?.src === sent.src && message.body.type === 'init_ok';
     const init = this.events.findLast(each => each.index < sent.index && isInit(each));
-    const earlier = this.deltas(sent.from, sent.to).filter(each => each.index > init.index);
+    // The full node may send before it replies to `init`.
+    const isSameProcess = each =>
+      this.isStar ? each.index > init.index : each.body.epoch === sent.body.epoch;
+    const earlier = this.deltas(sent.from, sent.to).filter(isSameProcess);
     return earlier.findLast(each => hasItems(each) && endOf(each) >= endOf(sent));
   }
 

@@ -57,6 +57,9 @@ const payloadOf = body => {
  * @type {Record<string, [string, string]>}
  */
 const PLAIN_LOG_ITEMS = {
+  roll: ['roll', 'a roll call'],
+  founders: ['founders', 'the list of founders'],
+  absent: ['absent', 'the list of absent voters'],
   hello: ['hello', 'a greeting'],
   admit: ['admit?', 'a request for admission'],
   gaps: ['gaps', 'a summary of gaps'],
