@@ -12,7 +12,7 @@ const FACT_WORDS = `
   missing holding quiet silent sending stops acknowledged tick input ack offset acked unacked
   unsent batch received owed digest gap probe subtotal subtotals write writes r w nothing greeting
   hello admission admit gaps ping pong back route reply part receipt committed assigned entry
-  entries append commit vote term command slot slots question cluster census joining roll founders absent`;
+  entries append commit vote term command slot slots question cluster census joining roll founders absent verdict`;
 const FACT = RegExp(
   `n\\d+|-?\\d+(\\.\\d+)?|[\u2715\u21bb\u25cf\u25cb\u2013\u2026?]|\\b(${FACT_WORDS.trim().split(/\s+/).join('|')})\\b`,
   'g',

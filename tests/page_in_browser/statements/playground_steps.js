@@ -6,6 +6,7 @@ const NAMED_ITEMS = {
   founders: ['founders', 'founders'],
   absent: ['absent', 'absent'],
   hello: ['greeting', 'hello'],
+  complete: ['verdict journal', 'verdict'],
   admit: ['admission', 'admit?'],
   gaps: ['gaps', 'gaps'],
   ping: ['ping', 'ping'],

@@ -20,12 +20,13 @@ class Truth {
     this.hasJournals = /journal/.test(text) && !this.isStar;
     this.transcript = sentences;
 
-    const zero = lines.find(({event}) => event === 'begin').t;
+    const begin = lines.findIndex(({event}) => event === 'begin');
+    const zero = lines[begin].t;
     this.events = lines.map((line, index) => ({...line, index, at: (line.t - zero) / 1000}));
     this.faults = this.events.filter(({event}) => /kill|start|cut|heal/.test(event));
     for (const event of this.events) this.read(event);
 
-    this.shown = this.messages.filter(each => each.at >= 0);
+    this.shown = this.messages.filter(each => (this.isStar ? each.at >= 0 : each.index > begin));
     this.gains = this.nodes.map(node => this.findGains(node));
   }
 

@@ -61,6 +61,7 @@ const PLAIN_LOG_ITEMS = {
   founders: ['founders', 'the list of founders'],
   absent: ['absent', 'the list of absent voters'],
   hello: ['hello', 'a greeting'],
+  complete: ['verdict', 'a verdict on its journal'],
   admit: ['admit?', 'a request for admission'],
   gaps: ['gaps', 'a summary of gaps'],
   ping: ['ping', 'a ping'],
