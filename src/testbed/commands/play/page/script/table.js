@@ -138,10 +138,19 @@ const valueRows = (picked, given) =>
     return tableRow([String(value), ...slot], cells, valueResult(first));
   });
 
+/** Scrolls to the newest row, or back to the first value that is missing. */
+const scrollTable = () => {
+  $('values').scrollTop = 0;
+  const names = $('values').querySelector('.names')?.getBoundingClientRect();
+  const missing = $('values').querySelector('.lacks')?.getBoundingClientRect();
+  if (names && missing) $('values').scrollTop = Math.min(0, missing.top - names.bottom);
+};
+
 /** @type {(table: HTMLElement) => void} An item's button keeps the focus. */
 const replaceTable = table => {
   const item = document.activeElement?.getAttribute('data-why');
   $('values').replaceChildren(table);
+  scrollTable();
   const buttons = [...table.querySelectorAll('button')];
   buttons.find(button => button.dataset.why === item)?.focus({preventScroll: true});
 };
