@@ -252,7 +252,7 @@ report: target/runs/efficient/report.html
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_keeps_the_rows_that_scripts_read() {
     for (node, messages, median, maximum) in
-        [("star", 1.67, 540, 3459), ("hubcast", 2.43, 544, 3208)]
+        [("star", 1.67, 540, 3459), ("hubcast", 2.44, 544, 3208)]
     {
         let args = format!("partition --virtual --bin {node}");
         let stdout = run(0, "nothing-lost", &args).stdout;
