@@ -138,12 +138,15 @@ const valueRows = (picked, given) =>
     return tableRow([String(value), ...slot], cells, valueResult(first));
   });
 
-/** Scrolls to the newest row, or back to the first value that is missing. */
+let hasOverdueRow = false;
+
+/** Keeps the first overdue value in view. Once there is none, returns to the newest. */
 const scrollTable = () => {
-  $('values').scrollTop = 0;
   const names = $('values').querySelector('.names')?.getBoundingClientRect();
-  const missing = $('values').querySelector('.lacks')?.getBoundingClientRect();
-  if (names && missing) $('values').scrollTop = Math.min(0, missing.top - names.bottom);
+  const overdue = $('values').querySelector('tr:has(.lacks):has(button)')?.getBoundingClientRect();
+  if (names && overdue) $('values').scrollTop += Math.min(0, overdue.top - names.bottom);
+  else if (hasOverdueRow) $('values').scrollTop = 0;
+  hasOverdueRow = Boolean(overdue);
 };
 
 /** @type {(table: HTMLElement) => void} An item's button keeps the focus. */
