@@ -58,6 +58,12 @@ pub const CLUSTERS: &[Patch] = &[
         wrong: "peer.contact",
     },
     Patch {
+        name: "clusters without journals stay split",
+        file: CENSUS,
+        right: "self.breaks_ties && ",
+        wrong: "self.breaks_ties && false && ",
+    },
+    Patch {
         name: "a voter without a vote breaks a tie",
         file: CENSUS,
         right: "min_by_key(|claim| !claim.has_vote)",

@@ -22,12 +22,6 @@ pub const OPERATOR: &[Patch] = &[
         wrong: "if false {\n            // A voter that misses",
     },
     Patch {
-        name: "clusters without journals stay split",
-        file: "src/hubcast/cluster/census.rs",
-        right: "self.breaks_ties && ",
-        wrong: "self.breaks_ties && false && ",
-    },
-    Patch {
         name: "a voter joins the terms of another node list",
         file: "src/hubcast/consensus/receive.rs",
         right: "if self.is_from_other_list(&message) {",
