@@ -34,6 +34,15 @@ pub const INVALID: &str = "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻";
 /// The last line when the checkers reach no verdict.
 const UNDECIDED: &str = "Errors occurred during analysis, but no anomalies found. ಠ~ಠ";
 
+/// Maelstrom's name for a kind of operation, which it calls a function (`:f`).
+pub fn function_name(kind: &str) -> &str {
+    match kind {
+        // A `kafka` client picks its keys and asks where to start.
+        "list_committed_offsets" => "assign",
+        _ => kind,
+    }
+}
+
 /// The line that Maelstrom would print last for this result.
 pub fn last_line(result: &ExplainedRun) -> &'static str {
     match result.validity {

@@ -6,9 +6,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::Edn;
 use super::history::value;
 use super::statistics::{Pairs, Statistics, compare_ids};
+use super::{Edn, function_name};
 use crate::run::result::{KindCounts, RunResult, Validity};
 use crate::workloads::{PossibleSums, Role};
 use hubcast::json::Json;
@@ -57,30 +57,24 @@ fn stats(result: &RunResult) -> Edn {
     let was_tried = |kind: &KindCounts| kind.outcomes.all() > 0;
     let has_success = |kind: &KindCounts| kind.outcomes.ok > 0;
 
-    let mut named_kinds: Vec<(&str, &KindCounts)> = result
-        .counts
-        .kinds
-        .iter()
-        .filter_map(|kind| Some((maelstrom_name(kind)?, kind)))
-        .collect();
-    named_kinds.sort_by_key(|(name, _)| *name);
+    // Maelstrom does not count sub-requests as operations.
+    let mut kinds = Vec::from_iter(&result.counts.kinds);
+    kinds.retain(|kind| kind.role != Role::SubRequest);
+    kinds.sort_by_key(|kind| function_name(kind.name));
 
     let mut by_kind = Vec::new();
-    for &(name, kind) in &named_kinds {
-        if was_tried(kind) {
-            let mut entry = vec![(":valid?", Edn::word(has_success(kind)))];
-            entry.extend(outcome_counts(&[kind]));
-            by_kind.push((Edn::keyword(name), Edn::map(entry)));
-        }
+    for kind in kinds.iter().filter(|kind| was_tried(kind)) {
+        let mut entry = vec![(":valid?", Edn::word(has_success(kind)))];
+        entry.extend(outcome_counts(&[kind]));
+        by_kind.push((Edn::keyword(function_name(kind.name)), Edn::map(entry)));
     }
 
     // Only required kinds count: a client crash never succeeds, and that is not an error.
     let required = result.counts.kinds_with(Role::Required);
     let is_valid = required.filter(|kind| was_tried(kind)).all(has_success);
-    let all_kinds: Vec<&KindCounts> = named_kinds.iter().map(|&(_, kind)| kind).collect();
 
     let mut stats = vec![(":valid?", Edn::word(is_valid))];
-    stats.extend(outcome_counts(&all_kinds));
+    stats.extend(outcome_counts(&kinds));
     stats.push((":by-f", Edn::Map(by_kind)));
     Edn::map(stats)
 }
@@ -96,16 +90,6 @@ fn outcome_counts(kinds: &[&KindCounts]) -> Pairs {
         (":fail-count", sum(|kind| kind.outcomes.failed)),
         (":info-count", sum(|kind| kind.outcomes.indeterminate)),
     ]
-}
-
-/// Maelstrom's name for a kind of operation, or `None` if Maelstrom does not count it as one.
-fn maelstrom_name(kind: &KindCounts) -> Option<&'static str> {
-    match (kind.role, kind.name) {
-        (Role::SubRequest, _) => None,
-        // A `kafka` client picks its keys and asks where to start.
-        (_, "list_committed_offsets") => Some("assign"),
-        (_, name) => Some(name),
-    }
 }
 
 /// The `:net` entry, which counts all messages, those to and from clients, and those between nodes.
@@ -263,24 +247,20 @@ mod tests {
     use super::*;
     use crate::run::options::{Job, Options};
     use crate::run::result::{Counts, Finding, Quantiles};
+    use crate::support::words::join;
     use crate::test_text::Text;
-    use crate::workloads::FindingKind;
-    use crate::workloads::Rule;
-    use crate::workloads::{AnomalyKind, Verdict};
+    use crate::workloads::{AnomalyKind, FindingKind, Rule, Verdict};
 
     /// A map's keys in order, including nested ones.
     fn keys(value: &Edn) -> String {
         let Edn::Map(pairs) = value else {
             return String::new();
         };
-        pairs
-            .iter()
-            .map(|(key, value)| match value {
-                Edn::Map(_) => format!("{}{{{}}}", key.line(), keys(value)),
-                _ => key.line(),
-            })
-            .collect::<Vec<_>>()
-            .join(" ")
+        let describe = |(key, value): &(Edn, Edn)| match value {
+            Edn::Map(_) => format!("{}{{{}}}", key.line(), keys(value)),
+            _ => key.line(),
+        };
+        join(pairs.iter().map(describe), " ")
     }
 
     fn run(workload: Name, problems: &[&str]) -> RunResult {
