@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::*;
 use crate::commands::child::notes_width;
 use crate::explain::ExplainedRun;
-use crate::nodes::stalls::Stall;
+use crate::report::summary::tests::{stall, with_anomaly};
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::{Counts, Finding, KindCounts, Quantiles, RunResult, Timeout, limits};
 use crate::test_text::{Text, assert_verdict_in_view};
@@ -82,7 +82,7 @@ fn run_scoreboard(
     })
 }
 
-fn scoreboard(args: &str, execute: fn(&Options) -> Result<RunResult, Failure>) -> String {
+fn scoreboard(args: &str, execute: impl FnMut(&Options) -> Result<RunResult, Failure>) -> String {
     run_scoreboard(args, execute).0
 }
 
@@ -94,6 +94,12 @@ pub fn show_as_challenge(number: &str, result: &Result<ExplainedRun, Failure>) -
     let (text, _) = print_scoreboard(&challenges, report, &mut summarize);
     assert_verdict_in_view(&text, 30 + 20 * challenges.runnable().len());
     text
+}
+
+#[track_caller]
+fn assert_fits_80_columns(text: &str) {
+    let fits = text.lines().all(|line| line.len() <= 80);
+    assert!(fits, "expected at most 80 columns:\n{text}");
 }
 
 /// A result that exceeds 3d's latency limits.
@@ -112,11 +118,7 @@ fn stalled(options: &Options) -> Result<RunResult, Failure> {
         known: Instant::ZERO,
         latency: Duration::from_millis(latency),
     }));
-    result.counts.stalls.push(Stall {
-        node: None,
-        end: Instant::from_millis(300),
-        time: Duration::from_millis(119),
-    });
+    result.counts.stalls.push(stall(None, 300, 119));
     Ok(result)
 }
 
@@ -257,10 +259,7 @@ fn the_scoreboard_lists_every_challenge_and_every_failure() {
         "\nFAIL: 13 of 14 passed\n",
         "\nrerun:  ./run.sh challenges 1 --bin hubcast\n",
     ]);
-    assert!(
-        text.lines().all(|line| line.len() <= 80),
-        "expected at most 80 columns:\n{text}"
-    );
+    assert_fits_80_columns(&text);
     let text = scoreboard("", |_| Err(Failure::of(0, "n0 died")));
     text.assert_contains("\n3a: n0 died\n");
 }
@@ -409,10 +408,8 @@ fn minor_warnings_of_a_failed_run_wait_for_verbose() {
     let count_shown_and_hidden = |run: &ExplainedRun| {
         let sent = Summary::completed(run, 80).encode();
         let screen = Summary::decode(&sent).unwrap().screen;
-        (
-            screen.problems.matches("warning:").count(),
-            screen.hidden_warnings,
-        )
+        let shown = screen.problems.matches("warning:").count();
+        (shown, screen.hidden_warnings)
     };
 
     let failed = run("3c --bin node", true);
@@ -479,11 +476,8 @@ fn one_warning_names_the_runs_in_which_the_machine_stalled() {
     let text = scoreboard("2 3a 3b", |options| {
         let mut result = result(options)?;
         let is_brief = options.job == Job::Challenge("3a");
-        result.counts.stalls.push(Stall {
-            node: None,
-            end: Instant::from_millis(1000),
-            time: Duration::from_millis(if is_brief { 20 } else { 300 }),
-        });
+        let length = if is_brief { 20 } else { 300 };
+        result.counts.stalls.push(stall(None, 1000, length));
         Ok(result)
     });
     text.assert_contains("\nwarning: the machine stalled in 2 and 3b, so those figures may be");
@@ -496,13 +490,9 @@ fn stalls_are_mentioned_beside_a_failure_only_if_it_is_on_a_figure() {
         (FindingKind::WrongReply, false),
         (FindingKind::TooManyMessages, true),
     ] {
-        let (text, _) = run_scoreboard("2 3b", |options| {
+        let text = scoreboard("2 3b", |options| {
             let mut result = result(options)?;
-            result.counts.stalls.push(Stall {
-                node: None,
-                end: Instant::from_millis(1000),
-                time: Duration::from_millis(300),
-            });
+            result.counts.stalls.push(stall(None, 1000, 300));
             if options.job == Job::Challenge("3b") {
                 result.problems.push(Finding::new(kind, "a problem"));
             }
@@ -522,12 +512,9 @@ fn an_inconclusive_run_is_retried_once_on_its_own() {
         "\nINCONCLUSIVE: 1 of 2 passed, 1 inconclusive\n",
         "challenges 3d --jobs 3 --bin hubcast\n",
     ]);
-    assert!(
-        text.lines().all(|line| line.len() <= 80),
-        "expected at most 80 columns:\n{text}"
-    );
+    assert_fits_80_columns(&text);
     let mut calls = 0;
-    let (text, _) = run_scoreboard(args, |options| {
+    let text = scoreboard(args, |options| {
         calls += 1;
         if calls <= 3 {
             stalled(options)
@@ -555,10 +542,7 @@ fn a_busy_machine_earns_a_repeat_for_timeouts_but_not_for_a_loss() {
                 period,
                 is_final: true,
             });
-            let mut verdict = Verdict::default();
-            verdict
-                .problems
-                .add_anomaly(Rule::Maelstrom, anomaly, "a problem".into());
+            let verdict = with_anomaly(anomaly, "a problem");
             Ok(RunResult::new(options, counts, verdict))
         });
         starts.len()

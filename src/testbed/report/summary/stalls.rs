@@ -165,24 +165,16 @@ fn name_problem(metric: Option<Metric>) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
-    use hubcast::time::Instant;
-
     use super::*;
     use crate::cli::run_options;
-    use crate::nodes::stalls::Stall;
+    use crate::report::summary::tests::{stable, stall};
     use crate::run::result::{Counts, Finding, Quantiles, RunResult};
     use crate::test_text::Text;
-    use crate::workloads::{FindingKind, StableItem, Verdict};
+    use crate::workloads::{FindingKind, Verdict};
 
     /// A run of 20 s in which five nodes stall together, `count` times for `length` milliseconds.
     fn stalled(count: u64, length: u64, verdict: Verdict) -> ExplainedRun {
-        let stall = |index: u64| Stall {
-            node: Some(index as usize % 5),
-            end: Instant::from_millis(1000 + index / 5 * 100),
-            time: Duration::from_millis(length),
-        };
+        let stall = |index: u64| stall(Some(index as usize % 5), 1000 + index / 5 * 100, length);
         let counts = Counts {
             stalls: (0..5 * count).map(stall).collect(),
             ..Counts::default()
@@ -191,27 +183,16 @@ mod tests {
         RunResult::new(&options, counts, verdict).into()
     }
 
-    /// The warning for a run with these latencies, whose only value meets a stall of 19 ms.
-    fn warn_about_brief_stall(command: &str, median: u64, max: u64) -> String {
-        let verdict = Verdict {
-            stable: vec![StableItem {
-                value: 1,
-                known: Instant::from_millis(900),
-                latency: Duration::from_millis(median),
-            }],
-            ..Verdict::default()
-        };
-        let mut run = stalled(1, 19, verdict);
-        run.result.options = run_options(command);
-        run.result.messages_per_op = Some(2.0);
-        run.result.stable_latency = Some(Quantiles::from_array([0, median, max, max, max]));
-        run.stall_warning().unwrap()
-    }
-
     #[test]
     fn the_warning_does_not_say_where_the_failure_is_printed() {
-        warn_about_brief_stall("efficient --bin node", 500, 897)
-            .assert_contains("may explain the maximum latency, but not the failure");
+        // The run's only value meets a stall of 19 ms.
+        let mut run = stalled(1, 19, stable(&[(900, 500)]));
+        run.result.options = run_options("efficient --bin node");
+        run.result.messages_per_op = Some(2.0);
+        run.result.stable_latency = Some(Quantiles::from_array([0, 500, 897, 897, 897]));
+
+        let warning = run.stall_warning().unwrap();
+        warning.assert_contains("may explain the maximum latency, but not the failure");
     }
 
     #[test]
