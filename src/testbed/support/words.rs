@@ -109,16 +109,12 @@ pub fn times(count: usize) -> String {
 /// Joins names: "n0", "n0 and n1", "n0, n1, n2, n3, n4 and 7 more".
 pub fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
-    let (named, last) = match &names[..] {
-        [] => return String::new(),
-        [only] => return only.clone(),
-        [named @ .., last] if named.len() <= MAX_NAMED => (named, last.clone()),
-        names => {
-            let (named, others) = names.split_at(MAX_NAMED);
-            (named, format!("{} more", others.len()))
+    match &names[..] {
+        [named @ .., last] if (1..=MAX_NAMED).contains(&named.len()) => {
+            format!("{} and {last}", named.join(", "))
         }
-    };
-    format!("{} and {last}", named.join(", "))
+        names => name_some(names),
+    }
 }
 
 /// Fits a node's text into one line of at most `length` characters, by escaping its line breaks and

@@ -9,10 +9,9 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::broadcasts;
-use crate::nodes::Host;
-use crate::nodes::NODE_FILES;
 use crate::nodes::processes::{Logging, Processes};
 use crate::nodes::queue::Queue;
+use crate::nodes::{Host, NODE_FILES};
 use crate::recording::NODE_LOGS;
 use crate::support::args::caller;
 use crate::support::failure::Failure;
