@@ -17,8 +17,7 @@ use crate::config::Config;
 use crate::event::SyncCause;
 use crate::item::Item;
 use crate::limits::Limits;
-use crate::link::Reach;
-use crate::link::{self, Link, LinkStats};
+use crate::link::{self, Link, LinkStats, Reach};
 use crate::time::Instant;
 
 /// The index of the parent, in every node but the root.
@@ -73,21 +72,6 @@ impl Contact {
 }
 
 impl<I> Neighbour<I> {
-    fn new(id: &str, position: usize, is_parent: bool, kind: LinkKind, link: Link<I>) -> Self {
-        Neighbour {
-            id: id.to_owned(),
-            position,
-            is_parent,
-            kind,
-            link,
-            contact: Contact::default(),
-            delayed: Vec::new(),
-            has_missing_items: false,
-            sync_cause: None,
-            timer: None,
-        }
-    }
-
     pub(super) fn accepts_items(&self) -> bool {
         self.kind.is_open()
     }
@@ -179,18 +163,15 @@ impl<I> IndexMut<usize> for Neighbours<I> {
 
 /// Returns the position of `id`. Fails if `ids` has duplicates or does not contain it.
 fn find_position(id: &str, ids: &[String]) -> Result<usize, String> {
-    let mut positions = BTreeMap::new();
-    for (position, name) in ids.iter().enumerate() {
-        if positions.insert(name.as_str(), position).is_some() {
-            return Err(format!(
-                "node_ids lists {name} twice; node IDs must be unique"
-            ));
-        }
+    let mut seen = BTreeSet::new();
+    if let Some(name) = ids.iter().find(|name| !seen.insert(*name)) {
+        return Err(format!(
+            "node_ids lists {name} twice; node IDs must be unique"
+        ));
     }
 
-    positions
-        .get(id)
-        .copied()
+    ids.iter()
+        .position(|name| name == id)
         .ok_or_else(|| format!("node_ids must include this node, {id}"))
 }
 
@@ -198,38 +179,20 @@ impl<I: Item> Neighbours<I> {
     /// Creates node `id`'s tree links. Fails if `ids` has duplicates or does not contain `id`.
     pub(super) fn new(
         config: &Config,
-        limits: &Limits,
+        limits: Limits,
         id: &str,
         ids: &[String],
     ) -> Result<Self, String> {
         let own_position = find_position(id, ids)?;
         let hubs = config.hubs.unwrap_or_else(|| tree::default_hubs(ids.len()));
         let place = tree::place(ids.len(), hubs, own_position);
-        let ack_delay = link::ack_delay(config.latency_target);
 
-        // The parent comes first, which gives it the index `PARENT`.
-        let mut list = Vec::new();
-        let mut index = BTreeMap::new();
-        for position in place.parent.into_iter().chain(place.children) {
-            let name = &ids[position];
-            let is_parent = Some(position) == place.parent;
-            let link = Link::new(config.epoch, ack_delay).with_limits(limits.clone());
-            index.insert(name.clone(), list.len());
-            list.push(Neighbour::new(
-                name,
-                position,
-                is_parent,
-                LinkKind::Tree,
-                link,
-            ));
-        }
-
-        Ok(Neighbours {
-            index,
-            in_tree: list.len(),
-            list,
-            ack_delay,
-            limits: limits.clone(),
+        let mut neighbours = Neighbours {
+            list: Vec::new(),
+            in_tree: 0,
+            index: BTreeMap::new(),
+            ack_delay: link::ack_delay(config.latency_target),
+            limits,
             probes: Probes::default(),
             forgotten_stats: LinkStats::default(),
             forget_at: Instant::ZERO,
@@ -239,7 +202,35 @@ impl<I: Item> Neighbours<I> {
             timers: BTreeSet::new(),
             touched: BTreeSet::new(),
             to_poll: BTreeSet::new(),
-        })
+        };
+
+        // The parent comes first, which gives it the index `PARENT`.
+        for position in place.parent.into_iter().chain(place.children) {
+            neighbours.add(position, LinkKind::Tree, config.epoch);
+        }
+        neighbours.in_tree = neighbours.list.len();
+        Ok(neighbours)
+    }
+
+    /// Adds a link to the node at `position`, and returns its index. `epoch` is this node's.
+    fn add(&mut self, position: usize, kind: LinkKind, epoch: u64) -> usize {
+        let id = &self.ids[position];
+        let index = self.list.len();
+        self.index.insert(id.clone(), index);
+        self.list.push(Neighbour {
+            id: id.clone(),
+            position,
+            // In the tree too, a parent comes before its children.
+            is_parent: position < self.own_position,
+            kind,
+            link: Link::new(epoch, self.ack_delay).with_limits(self.limits.clone()),
+            contact: Contact::default(),
+            delayed: Vec::new(),
+            has_missing_items: false,
+            sync_cause: None,
+            timer: None,
+        });
+        index
     }
 
     /// Returns the index of neighbour `name`. If it is in the cluster but not yet a neighbour, adds
@@ -257,15 +248,10 @@ impl<I: Item> Neighbours<I> {
             .first()
             .ok_or("this node has no neighbours in the tree")?;
         let (own_epoch, _) = first.link.epochs();
-        let mut link = Link::new(own_epoch, self.ack_delay).with_limits(self.limits.clone());
-        link.set_round_trip_estimate(first.link.round_trip());
+        let estimate = first.link.round_trip().clone();
 
-        let index = self.list.len();
-        self.index.insert(name.to_owned(), index);
-        let is_parent = position < self.own_position;
-        let kind = LinkKind::Backup(BackupLink::default());
-        self.list
-            .push(Neighbour::new(name, position, is_parent, kind, link));
+        let index = self.add(position, LinkKind::Backup(BackupLink::default()), own_epoch);
+        self.list[index].link.set_round_trip_estimate(&estimate);
         Ok(index)
     }
 
