@@ -101,11 +101,8 @@ impl<'a> Parser<'a> {
         self.position += 5;
 
         // `from_str_radix` alone would accept a sign.
-        let number = if digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-            u16::from_str_radix(digits, 16).ok()
-        } else {
-            None
-        };
+        let is_hex = digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+        let number = u16::from_str_radix(digits, 16).ok().filter(|_| is_hex);
         number.ok_or("four hexadecimal digits after \\u")
     }
 }

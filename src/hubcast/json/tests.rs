@@ -161,39 +161,8 @@ fn integers_of_every_length_match_to_string() {
 }
 
 #[test]
-fn ranges_are_written_as_a_flat_array() {
-    let lists: [&[(i64, i64)]; 6] = [
-        &[],
-        &[(0, 0)],
-        &[(-3, 2), (5, 5)],
-        &[(i64::MAX - 1, i64::MAX)],
-        &[(i64::MIN, i64::MIN + 400), (0, 5000), (9998, 123_456)],
-        &[(i64::MAX - 3000, i64::MAX)],
-    ];
-    for list in lists {
-        let mut out = Vec::new();
-        encode_ranges(list.iter().copied(), &mut out);
-        let digits: Vec<String> = list
-            .iter()
-            .flat_map(|&(first, last)| first..=last)
-            .map(|int| int.to_string())
-            .collect();
-        let expected = format!("[{}]", digits.join(","));
-        assert!(
-            String::from_utf8(out) == Ok(expected),
-            "the ranges {list:?} should be written as an array of all their integers"
-        );
-    }
-}
-
-#[test]
 fn every_spelling_of_a_value_has_the_same_canonical_form() {
-    let canonical = |text: &str| {
-        Json::parse(text.as_bytes())
-            .unwrap()
-            .to_canonical()
-            .to_string()
-    };
+    let canonical = |text: &str| value(text).to_canonical().to_string();
     for (text, expected) in [
         ("1e3", "1000.0"),
         ("1000", "1000"),

@@ -36,7 +36,7 @@ pub use output::Output;
 pub use signals::end_on_signals_as_process_1;
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::os::fd::AsFd;
 use std::time::Duration;
 
@@ -109,25 +109,6 @@ pub enum Arrival {
     Nothing,
     /// End of input.
     End,
-}
-
-/// Writes all of `bytes` to `file`. It waits for room, even if the descriptor is non-blocking.
-///
-/// # Errors
-///
-/// `BrokenPipe` if the reader has closed the pipe, or any other write(2) error.
-fn write_all(mut file: &File, mut bytes: &[u8]) -> io::Result<()> {
-    while !bytes.is_empty() {
-        match file.write(bytes) {
-            Ok(0) => return Err(ErrorKind::WriteZero.into()),
-            Ok(written) => bytes = &bytes[written..],
-            Err(error) if is_temporary(&error) => {
-                wait_until_ready([(file.as_fd(), POLLOUT)], None)?;
-            }
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
 }
 
 /// Duplicates the descriptor of a standard stream, to bypass std's buffers. Nothing else may use

@@ -3,10 +3,12 @@
 
 use std::ffi::c_int;
 use std::fs::File;
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write};
+use std::os::fd::AsFd;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::{unbuffered, write_all};
+use super::poll::{POLLOUT, wait_until_ready};
+use super::{is_temporary, unbuffered};
 
 unsafe extern "C" {
     fn fcntl(fd: c_int, command: c_int, ...) -> c_int;
@@ -43,8 +45,18 @@ impl Output {
     /// # Errors
     ///
     /// `BrokenPipe` if the reader has closed the pipe, or any other write(2) error.
-    pub fn write_all(&mut self, bytes: &[u8]) -> io::Result<()> {
-        write_all(&self.file, bytes)
+    pub fn write_all(&mut self, mut bytes: &[u8]) -> io::Result<()> {
+        while !bytes.is_empty() {
+            match self.file.write(bytes) {
+                Ok(0) => return Err(ErrorKind::WriteZero.into()),
+                Ok(written) => bytes = &bytes[written..],
+                Err(error) if is_temporary(&error) => {
+                    wait_until_ready([(self.file.as_fd(), POLLOUT)], None)?;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
     }
 }
 

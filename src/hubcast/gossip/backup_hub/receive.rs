@@ -8,8 +8,7 @@ use crate::gossip::link_kind::LinkKind;
 use crate::gossip::neighbours::Neighbours;
 use crate::gossip::search;
 use crate::item::Item;
-use crate::link::ROOT_GROUP;
-use crate::link::Segment;
+use crate::link::{ROOT_GROUP, Segment};
 use crate::time::Instant;
 
 impl BackupHubs {

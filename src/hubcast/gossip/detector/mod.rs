@@ -71,7 +71,7 @@ pub(super) enum Doubt {
 }
 
 /// Decides when to ping the node above, and how long to wait for its reply.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Detector {
     /// The latency target.
     target: Duration,
@@ -94,12 +94,8 @@ impl Detector {
         Detector {
             target,
             above: neighbours.parent().map(|_| PARENT),
-            pulse: Pulse::default(),
-            handed_over_at: None,
-            alerted_at: None,
-            failed_over_at: Instant::ZERO,
-            flapping_until: Instant::ZERO,
             yardstick: Yardstick::new(target),
+            ..Detector::default()
         }
     }
 

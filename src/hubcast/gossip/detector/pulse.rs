@@ -8,7 +8,6 @@
 
 use std::time::Duration;
 
-use crate::gossip::is_due;
 use crate::gossip::schedule::{Announcement, Load};
 use crate::link::{RoundTrip, Segment};
 use crate::time::Instant;
@@ -169,11 +168,7 @@ impl Pulse {
 
     /// Returns whether a delta has just become overdue. Each one is reported only once.
     pub(super) fn take_overdue(&mut self, now: Instant) -> bool {
-        let is_overdue = is_due(self.overdue_at, now);
-        if is_overdue {
-            self.overdue_at = None;
-        }
-        is_overdue
+        self.overdue_at.take_if(|at| *at <= now).is_some()
     }
 }
 

@@ -65,14 +65,11 @@ impl ParentSchedule {
 
     /// Flushes the batch if it is due, and returns whether it was.
     pub fn flush(&mut self, now: Instant) -> bool {
-        match self.batch {
-            Some(batch) if batch.flush_at <= now => {
-                self.oldest_sent = batch.oldest;
-                self.batch = None;
-                true
-            }
-            _ => false,
-        }
+        let Some(batch) = self.batch.take_if(|batch| batch.flush_at <= now) else {
+            return false;
+        };
+        self.oldest_sent = batch.oldest;
+        true
     }
 
     /// The age at `now` of the oldest item in the last batch.
