@@ -75,3 +75,22 @@ impl fmt::Display for Instant {
         write!(f, "{}.{:06}", self.0 / 1_000_000, self.0 % 1_000_000)
     }
 }
+
+/// Short names for the times in tests.
+#[cfg(test)]
+pub(crate) mod test_units {
+    use super::{Duration, Instant};
+
+    pub const fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+
+    pub const fn secs(secs: u64) -> Duration {
+        Duration::from_secs(secs)
+    }
+
+    /// The time `millis` milliseconds after zero.
+    pub const fn at(millis: u64) -> Instant {
+        Instant::from_millis(millis)
+    }
+}

@@ -198,10 +198,7 @@ mod tests {
     use crate::json::Json;
     use crate::link::NextFlush;
     use crate::message::Fields;
-
-    const fn ms(millis: u64) -> Duration {
-        Duration::from_millis(millis)
-    }
+    use crate::time::test_units::{at, ms};
 
     /// A delta with the items at these offsets, sent at this millisecond.
     fn delta(offsets: std::ops::Range<u64>, sent: u64) -> Segment<i64> {
@@ -215,29 +212,28 @@ mod tests {
     }
 
     fn handle(pulse: &mut Pulse, now: u64, delta: &Segment<i64>) {
-        let mut trip = RoundTrip::default();
-        trip.sample(ms(200), false);
-        pulse.handle_delta(Instant::from_millis(now), delta, &trip, ms(1700));
+        pulse.handle_delta(at(now), delta, &RoundTrip::of(&[200]), ms(1700));
     }
 
     /// Handles a delta with 50 new items, sent and received at these milliseconds.
     fn receive(pulse: &mut Pulse, [sent, now]: [u64; 2], next_flush: Option<NextFlush>) {
-        let delta = delta(sent..sent + 50, sent);
-        handle(
-            pulse,
-            now,
-            &Segment {
-                next_flush,
-                ..delta
-            },
-        );
+        let mut delta = delta(sent..sent + 50, sent);
+        delta.next_flush = next_flush;
+        handle(pulse, now, &delta);
+    }
+
+    fn flush_in(due_in_ms: u64) -> NextFlush {
+        NextFlush {
+            due_in_ms,
+            period_ms: 1450,
+        }
     }
 
     /// Returns how long after a delta with this announcement the next is overdue.
     fn overdue_after(next_flush: Option<NextFlush>) -> Duration {
         let mut pulse = Pulse::default();
         receive(&mut pulse, [900, 1000], next_flush);
-        pulse.poll_timeout().unwrap() - Instant::from_millis(1000)
+        pulse.poll_timeout().unwrap() - at(1000)
     }
 
     #[test]
@@ -248,23 +244,16 @@ mod tests {
         assert_eq!(pulse.allowance(), STALL);
         receive(&mut pulse, [2900, 3100], None);
         assert_eq!(pulse.allowance(), ms(4 * 100 / 4));
-        let overdue_at = Instant::from_millis(3100 + 1500 + 280);
-        assert_eq!(pulse.poll_timeout(), Some(overdue_at));
-
-        let mut trip = RoundTrip::default();
-        trip.sample(ms(200), false);
-        assert_eq!(pulse.grace(&trip), STALL);
+        assert_eq!(pulse.poll_timeout(), Some(at(3100 + 1500 + 280)));
+        assert_eq!(pulse.grace(&RoundTrip::of(&[200])), STALL);
     }
 
     #[test]
     fn repeated_items_do_not_add_to_the_load() {
         let mut pulse = Pulse::default();
         for second in 1..=5 {
-            handle(
-                &mut pulse,
-                second * 1000,
-                &delta(0..second * 16, second * 1000),
-            );
+            let now = second * 1000;
+            handle(&mut pulse, now, &delta(0..second * 16, now));
         }
         assert_eq!(pulse.load.rate(), 16.0);
     }
@@ -301,23 +290,11 @@ mod tests {
     #[test]
     fn a_delta_is_overdue_after_a_period_and_a_lull() {
         assert_eq!(overdue_after(None), ms(1500 + 280));
-        assert_eq!(
-            overdue_after(Some(NextFlush {
-                due_in_ms: 900,
-                period_ms: 1450
-            })),
-            ms(900 + 280)
-        );
+        assert_eq!(overdue_after(Some(flush_in(900))), ms(900 + 280));
     }
 
     #[test]
     fn a_slot_that_no_child_can_make_may_pass_in_silence() {
-        assert_eq!(
-            overdue_after(Some(NextFlush {
-                due_in_ms: 10,
-                period_ms: 1450
-            })),
-            ms(10 + 1450 + 280)
-        );
+        assert_eq!(overdue_after(Some(flush_in(10))), ms(10 + 1450 + 280));
     }
 }

@@ -398,30 +398,17 @@ impl ChildrenSchedule {
 mod tests {
     use super::*;
     use crate::link::RoundTrip;
-
-    const fn ms(millis: u64) -> Duration {
-        Duration::from_millis(millis)
-    }
-
-    fn at(millis: u64) -> Instant {
-        Instant::from_millis(millis)
-    }
-
-    fn trips(times: &[u64]) -> RoundTrip {
-        let mut trip = RoundTrip::default();
-        times.iter().for_each(|&time| trip.sample(ms(time), false));
-        trip
-    }
+    use crate::time::test_units::{at, ms};
 
     /// A network whose round trips vary widely.
     fn jittery() -> RoundTrip {
-        trips(&[200, 50, 350, 60, 390, 20, 380, 200, 580])
+        RoundTrip::of(&[200, 50, 350, 60, 390, 20, 380, 200, 580])
     }
 
     /// A root with 24 children and a 600 ms latency target.
     fn schedule(descendants: usize, network: &RoundTrip) -> ChildrenSchedule {
         let mut schedule = ChildrenSchedule::new(ms(600), BatchMode::Cheaper, descendants, 24);
-        schedule.flush(at(0), Network::of([network].into_iter()));
+        schedule.flush(at(0), Network::of([network]));
         schedule
     }
 
@@ -447,7 +434,7 @@ mod tests {
 
     /// Returns a schedule that has just switched to slots, its last flush time and its next slot.
     fn with_slots() -> (ChildrenSchedule, u64, u64) {
-        let mut schedule = schedule(24, &trips(&[200]));
+        let mut schedule = schedule(24, &RoundTrip::of(&[200]));
         let now = flush(&mut schedule, 5, 200);
         let slot = next_slot(&schedule);
         (schedule, now, slot)
@@ -455,14 +442,14 @@ mod tests {
 
     #[test]
     fn period_is_the_target_minus_round_trips_and_margins() {
-        let even = trips(&[200, 200, 200]);
+        let even = RoundTrip::of(&[200, 200, 200]);
         assert_eq!(schedule(24, &even).lazy_period(), ms(394));
-        assert_eq!(schedule(99, &trips(&[200])).lazy_period(), ms(188));
+        assert_eq!(schedule(99, &RoundTrip::of(&[200])).lazy_period(), ms(188));
     }
 
     #[test]
     fn a_rounding_error_does_not_widen_the_slot_margin() {
-        let exact = trips(&[200]);
+        let exact = RoundTrip::of(&[200]);
         let mut rounded = exact.clone();
         rounded.sample(Duration::from_micros(200_900), false);
 
@@ -472,10 +459,13 @@ mod tests {
 
     #[test]
     fn one_jittery_link_among_many_barely_shortens_the_period() {
-        let (even, odd) = (trips(&[200; 5]), trips(&[200, 230, 170, 240, 160]));
+        let (even, odd) = (
+            RoundTrip::of(&[200; 5]),
+            RoundTrip::of(&[200, 230, 170, 240, 160]),
+        );
         let period = |links: Vec<&RoundTrip>| {
             let mut schedule = schedule(24, &even);
-            schedule.flush(at(0), Network::of(links.into_iter()));
+            schedule.flush(at(0), Network::of(links));
             schedule.lazy_period()
         };
         let among_many = period([&odd].into_iter().chain([&even; 23]).collect());
@@ -496,7 +486,7 @@ mod tests {
             let mut schedule = ChildrenSchedule::new(ms(target), BatchMode::Cheaper, 24, 24);
             schedule.add_item(at(7), ms(0), ms(0));
             assert_eq!(schedule.flushes_at(), Some(at(before)));
-            schedule.init_network(|| Network::of([&trips(&[trip])].into_iter()));
+            schedule.init_network(|| Network::of([&RoundTrip::of(&[trip])]));
             assert_eq!(schedule.flushes_at(), Some(at(after)));
         }
     }
@@ -514,7 +504,7 @@ mod tests {
     #[test]
     fn a_target_out_of_reach_leaves_half_of_it_to_all_of_it_for_batching() {
         for (trip, period) in [(600, 0), (610, 300), (1200, 400), (5000, 600)] {
-            let schedule = schedule(24, &trips(&[trip]));
+            let schedule = schedule(24, &RoundTrip::of(&[trip]));
             assert_eq!(
                 schedule.lazy_period(),
                 ms(period),
@@ -522,14 +512,14 @@ mod tests {
             );
         }
         let mut at_once = ChildrenSchedule::new(ms(0), BatchMode::Cheaper, 24, 24);
-        at_once.flush(at(0), Network::of([&trips(&[200])].into_iter()));
+        at_once.flush(at(0), Network::of([&RoundTrip::of(&[200])]));
         assert_eq!(at_once.lazy_period(), ms(0));
     }
 
     #[test]
     fn one_fast_sample_outweighs_a_stalled_one() {
         for (trip, period) in [(200, 394), (500, 94), (700, 600)] {
-            let mut schedule = schedule(24, &trips(&[2000]));
+            let mut schedule = schedule(24, &RoundTrip::of(&[2000]));
             for sample in [2000, trip, 2000] {
                 schedule.handle_sample(ms(sample));
             }
@@ -539,16 +529,16 @@ mod tests {
 
     #[test]
     fn one_near_child_does_not_end_batching() {
-        let (near, far) = (trips(&[590; 8]), trips(&[1200; 8]));
+        let (near, far) = (RoundTrip::of(&[590; 8]), RoundTrip::of(&[1200; 8]));
         let mut schedule = schedule(24, &far);
         schedule.handle_sample(ms(590));
-        schedule.flush(at(0), Network::of([&far, &near].into_iter()));
+        schedule.flush(at(0), Network::of([&far, &near]));
         assert_eq!(schedule.lazy_period(), ms(400));
     }
 
     #[test]
     fn a_burst_of_stalled_samples_is_not_a_slow_network() {
-        let stalled = trips(&[3000, 3000, 3000, 3000, 200, 200, 200, 200]);
+        let stalled = RoundTrip::of(&[3000, 3000, 3000, 3000, 200, 200, 200, 200]);
         let mut schedule = schedule(24, &stalled);
         schedule.handle_sample(ms(200));
         assert_eq!(schedule.lazy_period(), ms(394));
@@ -556,7 +546,7 @@ mod tests {
 
     #[test]
     fn one_far_child_does_not_end_batching() {
-        let (near, far) = (trips(&[200]), trips(&[600]));
+        let (near, far) = (RoundTrip::of(&[200]), RoundTrip::of(&[600]));
         let mut schedule = schedule(24, &near);
         schedule.flush(at(0), Network::of([&far].into_iter().chain([&near; 24])));
         assert_eq!(schedule.lazy_period(), ms(192));
@@ -565,20 +555,20 @@ mod tests {
     #[test]
     fn an_extra_flush_drops_slots_that_the_network_is_too_slow_for() {
         let (mut schedule, now, _) = with_slots();
-        schedule.flush(at(now + 1), Network::of([&trips(&[700])].into_iter()));
+        schedule.flush(at(now + 1), Network::of([&RoundTrip::of(&[700])]));
         assert_eq!(schedule.announcement(at(now + 1)), None);
     }
 
     #[test]
     fn batch_is_flushed_one_period_after_its_oldest_item() {
-        let schedule = schedule(24, &trips(&[200]));
+        let schedule = schedule(24, &RoundTrip::of(&[200]));
         assert_eq!(flush_time_with(&schedule, 1000, 0), 1394);
         assert_eq!(flush_time_with(&schedule, 1000, 300), 1094);
     }
 
     #[test]
     fn late_item_waits_a_tenth_of_the_period() {
-        let schedule = schedule(24, &trips(&[200]));
+        let schedule = schedule(24, &RoundTrip::of(&[200]));
         assert_eq!(flush_time_with(&schedule, 1000, 5000), 1000 + 394 / 10);
         assert_eq!(flush_time_with(&schedule, 10_000, 9000), 10_000 + 394 / 10);
     }
@@ -609,14 +599,14 @@ mod tests {
     fn jitter_lets_an_item_wait_slightly_longer_for_a_slot() {
         let (mut schedule, _, slot) = with_slots();
         assert!(flush_time_with(&schedule, slot - 17, 386) < slot);
-        schedule.network = Network::of([&trips(&[200, 208, 192])].into_iter());
+        schedule.network = Network::of([&RoundTrip::of(&[200, 208, 192])]);
         assert_eq!(flush_time_with(&schedule, slot - 17, 386), slot);
     }
 
     #[test]
     fn no_item_waits_for_a_slot_that_the_fastest_trip_rules_out() {
         let (mut schedule, _, slot) = with_slots();
-        schedule.network = Network::of([&trips(&[200, 400])].into_iter());
+        schedule.network = Network::of([&RoundTrip::of(&[200, 400])]);
         schedule.handle_sample(ms(200));
         assert!(flush_time_with(&schedule, slot - 50, 386) < slot);
     }
@@ -649,7 +639,7 @@ mod tests {
 
     #[test]
     fn slow_trip_flushes_earlier_unless_there_is_jitter() {
-        for (network, sooner) in [(trips(&[200]), 40), (jittery(), 0)] {
+        for (network, sooner) in [(RoundTrip::of(&[200]), 40), (jittery(), 0)] {
             let flush_at = |delay: u64| {
                 let mut schedule = schedule(24, &network);
                 let trip = schedule.longest_round_trip() + ms(delay);

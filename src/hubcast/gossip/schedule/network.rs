@@ -29,14 +29,14 @@ pub(crate) struct Network {
 
 impl Network {
     /// Summarises the links' round trips. Returns `None` if none of them is measured yet.
-    pub fn of<'a>(trips: impl Iterator<Item = &'a RoundTrip>) -> Option<Network> {
+    pub fn of<'a>(trips: impl IntoIterator<Item = &'a RoundTrip>) -> Option<Network> {
         let mut farthest = Duration::ZERO;
         let mut floor = Duration::ZERO;
         let mut trip_sum = Duration::ZERO;
         let mut variation_sum = Duration::ZERO;
         let mut count = 0;
         let mut variation_count = 0;
-        for trip in trips.filter(|trip| trip.is_measured()) {
+        for trip in trips.into_iter().filter(|trip| trip.is_measured()) {
             let mean_deviation = trip.variation() / 4;
             let smoothed = trip.smoothed().saturating_sub(mean_deviation);
             farthest = farthest.max(smoothed);
@@ -86,12 +86,8 @@ mod tests {
 
     #[test]
     fn a_link_with_one_sample_does_not_dilute_the_variation() {
-        let mut new = RoundTrip::default();
-        new.sample(Duration::from_millis(200), false);
-        let mut jittery = new.clone();
-        jittery.sample(Duration::from_millis(150), false);
-
-        let network = Network::of([&new, &jittery].into_iter()).unwrap();
+        let (new, jittery) = (RoundTrip::of(&[200]), RoundTrip::of(&[200, 150]));
+        let network = Network::of([&new, &jittery]).unwrap();
         assert_eq!(network.variation, Duration::from_millis(4 * 50));
     }
 }

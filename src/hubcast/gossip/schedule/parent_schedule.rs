@@ -121,26 +121,21 @@ fn plan_slots(now: Instant, announcement: Announcement, trip: &RoundTrip) -> Opt
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    const fn ms(millis: u64) -> Duration {
-        Duration::from_millis(millis)
-    }
-
-    fn at(millis: u64) -> Instant {
-        Instant::from_millis(millis)
-    }
+    use crate::time::test_units::{at, ms};
 
     /// A child with a 200 ms round trip. At 1000 ms it learned that its parent will flush in `next`
     /// ms, and every 300 ms after that.
     fn announced(next: u64) -> ParentSchedule {
-        let mut trip = RoundTrip::default();
-        trip.sample(ms(200), false);
+        announced_on(&RoundTrip::of(&[200]), next)
+    }
+
+    fn announced_on(trip: &RoundTrip, next: u64) -> ParentSchedule {
         let mut schedule = ParentSchedule::default();
         let announcement = Announcement {
             next: ms(next),
             period: ms(300),
         };
-        schedule.handle_parent_flush(at(1000), Some(announcement), &trip);
+        schedule.handle_parent_flush(at(1000), Some(announcement), trip);
         schedule
     }
 
@@ -174,12 +169,7 @@ mod tests {
 
     #[test]
     fn items_are_sent_immediately_on_an_unmeasured_link() {
-        let mut schedule = ParentSchedule::default();
-        let announcement = Announcement {
-            next: ms(294),
-            period: ms(300),
-        };
-        schedule.handle_parent_flush(at(1000), Some(announcement), &RoundTrip::default());
+        let mut schedule = announced_on(&RoundTrip::default(), 294);
         assert_eq!(schedule.next_flush(at(1001), ms(0)), at(1001));
     }
 }

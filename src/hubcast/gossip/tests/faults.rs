@@ -3,10 +3,6 @@
 use super::cluster::{GossipCluster, Packet};
 use super::*;
 
-const fn ms(millis: u64) -> Duration {
-    Duration::from_millis(millis)
-}
-
 /// Sends the leaves an item every `pause` for `time`, and returns the messages delivered.
 fn load(cluster: &mut GossipCluster, pause: Duration, time: Duration) -> Vec<Packet> {
     let leaves = cluster.held().count() - 1;

@@ -11,28 +11,22 @@ use super::*;
 use crate::test_size::full_or_reduced;
 
 /// How long an item may take if the graph does not change and no message is dropped.
-const LIMIT: Duration = Duration::from_secs(15);
+const LIMIT: Duration = secs(15);
 
 /// How long it may take otherwise. This is the minute that `protocol.md` allows.
-const LONG_LIMIT: Duration = Duration::from_secs(60);
+const LONG_LIMIT: Duration = secs(60);
 
 const ITEM: u32 = 1;
 
 /// The links that are cut.
-type Cuts = Vec<(usize, usize)>;
+type Cuts = Vec<Pair>;
 
 fn all_graphs(nodes: usize) -> impl Iterator<Item = Cuts> {
-    let pairs: Cuts = (0..nodes)
-        .flat_map(|b| (0..b).map(move |a| (a, b)))
-        .collect();
+    let pairs: Cuts = all_links(nodes).collect();
     (0..1 << pairs.len()).map(move |bits: usize| {
         let cut = (0..pairs.len()).filter(|bit| bits >> bit & 1 == 1);
         cut.map(|bit| pairs[bit]).collect()
     })
-}
-
-fn starts(nodes: usize, hubs: usize) -> [GossipCluster; 2] {
-    [GossipCluster::new, GossipCluster::warm].map(|create| create(nodes, hubs, 0))
 }
 
 /// Whether every node that is connected to `source` holds the item.
@@ -81,7 +75,8 @@ fn check_graphs(nodes: usize, hubs: usize) {
 }
 
 fn check_some_graphs(nodes: usize, hubs: usize, is_selected: impl Fn(&Cuts) -> bool) {
-    for (start, is_warm) in starts(nodes, hubs).into_iter().zip([false, true]) {
+    for is_warm in [false, true] {
+        let start = GossipCluster::start(nodes, hubs, 0, is_warm);
         for cuts in all_graphs(nodes).filter(&is_selected) {
             for source in 0..nodes {
                 let case = format!("{hubs} hubs, warm: {is_warm}, cut: {cuts:?}, from n{source}");
@@ -91,7 +86,7 @@ fn check_some_graphs(nodes: usize, hubs: usize, is_selected: impl Fn(&Cuts) -> b
                     "the item should reach every node: {case}"
                 );
                 cluster.cut(&[]);
-                cluster.run(Duration::from_secs(30));
+                cluster.run(secs(30));
                 assert!(cluster.is_settled(), "every node should catch up: {case}");
                 assert_eq!(cluster.next_event(), None, "expected silence: {case}");
             }
@@ -155,7 +150,7 @@ fn an_item_reaches_its_component_after_the_graph_changes() {
             let mut adapted = start.clone();
             adapted.cut(&before);
             (0..4).for_each(|node| adapted.broadcast(node, 10 + node as u32));
-            adapted.run(Duration::from_secs(20));
+            adapted.run(secs(20));
             for (after, source) in
                 all_graphs(4).flat_map(|cuts| [0, 1, 2, 3].map(|n| (cuts.clone(), n)))
             {
@@ -192,8 +187,7 @@ fn an_item_reaches_the_end_of_every_chain_of_six_nodes() {
 fn a_probe_from_the_roots_group_is_a_way_out() {
     // The idle hub n1 has not noticed that its leaf n3 is gone, so n5 does not look for n3.
     let links = [(0, 3), (3, 5), (1, 5), (2, 5), (4, 5)];
-    let mut cuts = all_graphs(6).last().unwrap();
-    cuts.retain(|link| !links.contains(link));
+    let cuts = all_links(6).filter(|link| !links.contains(link)).collect();
     let mut cluster = broadcast_with_cuts(&GossipCluster::warm(6, 2, 0), &cuts, 3);
     assert!(spreads(&mut cluster, 3, LIMIT, |_, _| ()));
 }
@@ -211,18 +205,18 @@ fn an_entry_outlives_the_root_whichever_nodes_a_leaf_reaches() {
         }
 
         let mut start = GossipCluster::warm(NODES, 1, 0);
-        unreached
-            .iter()
-            .for_each(|&node| start.cut_one_way(leaf, node));
+        for &node in &unreached {
+            start.cut_one_way(leaf, node);
+        }
         start.broadcast(leaf, 10);
-        start.run(Duration::from_secs(4));
+        start.run(secs(4));
         start.route = Route::Down(0);
 
         for missed in 1..NODES {
             let mut cluster = start.clone();
             cluster.cut_one_way(0, missed);
             cluster.broadcast(0, ITEM);
-            cluster.run(Duration::from_secs(1));
+            cluster.run(secs(1));
 
             cluster.kill(0);
             cluster.cut(&[]);

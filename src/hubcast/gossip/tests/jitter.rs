@@ -17,7 +17,7 @@ fn light_load(seed: u64) -> Vec<Packet> {
     let mut packets = Vec::new();
     for item in 0..100 {
         cluster.broadcast(random.below(NODES), item);
-        packets.extend(cluster.run(Duration::from_millis(100)));
+        packets.extend(cluster.run(ms(100)));
     }
 
     packets.retain(|packet| packet.sent_at >= Instant::from_millis(3000));

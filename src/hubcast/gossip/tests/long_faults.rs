@@ -8,20 +8,13 @@ use crate::test_random::Random;
 use crate::test_size::full_or_reduced;
 
 /// The limit in `protocol.md`.
-const MINUTE: Duration = Duration::from_secs(60);
+const MINUTE: Duration = secs(60);
 
 /// Long enough for the nodes to form groups.
-const SETTLE_TIME: Duration = Duration::from_secs(20);
+const SETTLE_TIME: Duration = secs(20);
 
 /// Long enough for every pause between probes and pings to reach its maximum.
-const LONG_FAULT: Duration = Duration::from_secs(280);
-
-/// A link, with the earlier node first.
-type Pair = (usize, usize);
-
-fn all_links(nodes: usize) -> impl Iterator<Item = Pair> {
-    (0..nodes).flat_map(|b| (0..b).map(move |a| (a, b)))
-}
+const LONG_FAULT: Duration = secs(280);
 
 /// Cuts all but these `links`, and gives each of the `sources` a new item.
 fn change_links(cluster: &mut GossipCluster, links: &[Pair], sources: &[usize]) {
@@ -37,7 +30,7 @@ fn change_links(cluster: &mut GossipCluster, links: &[Pair], sources: &[usize]) 
 
 fn settles_within(cluster: &mut GossipCluster, limit: Duration) -> bool {
     (0..limit.as_secs()).any(|_| {
-        cluster.run(Duration::from_secs(1));
+        cluster.run(secs(1));
         cluster.is_settled()
     })
 }
@@ -52,7 +45,7 @@ fn find_slow_changes(
 ) -> Vec<Instant> {
     let mut slow = Vec::new();
     for _ in 0..30 {
-        old.run(Duration::from_secs(2));
+        old.run(secs(2));
         let mut cluster = old.clone();
         change_links(&mut cluster, links, sources);
         if !settles_within(&mut cluster, limit) {
@@ -83,7 +76,7 @@ fn a_probe_from_a_group_joined_to_the_roots_is_a_way_out() {
     // still tells n4 not to look for n5. Waiting for n1's next probe takes up to half a minute.
     let links = [(0, 3), (3, 5), (4, 5), (1, 4), (2, 5)];
     let old = cluster_with_a_probed_member();
-    let slow = find_slow_changes(old.clone(), &links, &[1, 2, 3], Duration::from_secs(15));
+    let slow = find_slow_changes(old.clone(), &links, &[1, 2, 3], secs(15));
     assert!(slow.len() <= 6, "too many slow changes: {slow:?}");
 
     assert_eq!(find_slow_changes(old, &links, &[1, 2, 3], MINUTE), []);
@@ -93,12 +86,12 @@ fn a_probe_from_a_group_joined_to_the_roots_is_a_way_out() {
 fn a_node_that_stops_replying_is_searched_for_after_one_pause() {
     let mut old = cluster_with_a_probed_member();
     for _ in 0..15 {
-        old.run(Duration::from_secs(2));
+        old.run(secs(2));
         let mut cluster = old.clone();
         change_links(&mut cluster, &[(1, 3), (1, 4), (2, 5)], &[1]);
 
         // One pause until n1's next probe, and a few seconds to repeat it and tell the others.
-        let packets = cluster.run(Duration::from_secs(40));
+        let packets = cluster.run(secs(40));
         let news = packets.iter().rfind(|it| (it.src, it.dest) == (1, 4));
         let is_unreached = news.is_some_and(|news| news.segment.reach.unreached.contains(5));
         assert!(is_unreached, "n4 should look for n5 after {}", old.now);
@@ -127,7 +120,7 @@ fn a_ping_from_below_makes_a_node_check_a_parent_that_it_watches() {
 
     // One pause until n3's next ping, and a few seconds for the failovers.
     let after = [(0, 1), (0, 2), (0, 3), (3, 4)];
-    let limit = Duration::from_secs(40);
+    let limit = secs(40);
     assert_eq!(find_slow_changes(old, &after, &[1], limit), []);
 }
 
@@ -169,7 +162,7 @@ fn any_change_of_links_is_followed_within_a_minute() {
         cluster.run(SETTLE_TIME);
         links.extend(draw_links(nodes, random));
         change_links(&mut cluster, &links, &everybody);
-        cluster.run(LONG_FAULT + Duration::from_millis(random.below(120_000) as u64));
+        cluster.run(LONG_FAULT + ms(random.below(120_000) as u64));
 
         // With a single source, the other nodes have no reason to notice the change.
         let tree = draw_spanning_tree(nodes, random);

@@ -22,7 +22,7 @@ use crate::test_size::full_or_reduced;
 /// A guard first pings a silent hub after 3 × (round trip + ack delay). That is 8 s on an
 /// unmeasured link, and doubles up to 128 s. The rest covers the ping's timeout and the search for
 /// a backup hub.
-const LIMIT: Duration = Duration::from_secs(150);
+const LIMIT: Duration = secs(150);
 
 /// A request's arrival time, in ms from the start, and the node that receives it.
 type Request = (u64, usize);
@@ -93,7 +93,7 @@ impl Search {
         {
             let next = cluster.next_event();
             if let Some(((at, node), later)) = requests.split_first() {
-                let at = self.start + Duration::from_millis(*at);
+                let at = self.start + ms(*at);
                 if next.is_none_or(|(next, _)| next >= at) {
                     cluster.now = at;
                     if cluster.last_turn(*node).is_some() {
@@ -176,12 +176,7 @@ impl Search {
 }
 
 fn check_all(bounds: Bounds) {
-    let create = if bounds.is_warm {
-        GossipCluster::warm
-    } else {
-        GossipCluster::new
-    };
-    let mut cluster = create(bounds.nodes, bounds.hubs, bounds.slope);
+    let mut cluster = GossipCluster::start(bounds.nodes, bounds.hubs, bounds.slope, bounds.is_warm);
     for &node in bounds.restarted {
         cluster.restart(node);
     }

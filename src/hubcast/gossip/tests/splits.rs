@@ -13,7 +13,7 @@ fn load(cluster: &mut GossipCluster, millis: u64) -> usize {
     for _ in 0..millis / 20 {
         let item = (cluster.now.as_micros() / 1000) as u32;
         cluster.broadcast(random.below(nodes), item);
-        cluster.run(Duration::from_millis(20));
+        cluster.run(ms(20));
     }
     cluster.sent - before
 }
@@ -25,9 +25,8 @@ fn busy_cluster(nodes: usize) -> GossipCluster {
 }
 
 /// The links between the nodes on the left and the others.
-fn links_across(nodes: usize, is_left: impl Fn(usize) -> bool) -> Vec<(usize, usize)> {
-    (0..nodes)
-        .flat_map(|b| (0..b).map(move |a| (a, b)))
+fn links_across(nodes: usize, is_left: impl Fn(usize) -> bool) -> Vec<Pair> {
+    all_links(nodes)
         .filter(|&(a, b)| is_left(a) != is_left(b))
         .collect()
 }
@@ -35,13 +34,9 @@ fn links_across(nodes: usize, is_left: impl Fn(usize) -> bool) -> Vec<(usize, us
 fn check_half_splits(nodes: usize) {
     let start = busy_cluster(nodes);
     let healthy = load(&mut start.clone(), 20_000);
-    for (name, cuts) in [
-        ("odd and even", links_across(nodes, |node| node % 2 == 0)),
-        (
-            "front and back",
-            links_across(nodes, |node| node < nodes / 2),
-        ),
-    ] {
+    let by_parity = links_across(nodes, |node| node % 2 == 0);
+    let by_half = links_across(nodes, |node| node < nodes / 2);
+    for (name, cuts) in [("odd and even", by_parity), ("front and back", by_half)] {
         let mut cluster = start.clone();
         cluster.cut(&cuts);
         let split = load(&mut cluster, 20_000);
@@ -57,7 +52,7 @@ fn check_half_splits(nodes: usize) {
         );
         assert!(links <= 12 * nodes, "probes should leave no links behind");
 
-        cluster.run(Duration::from_secs(1));
+        cluster.run(secs(1));
         let states: BTreeSet<_> = cluster.held().map(|(_, held)| held).collect();
         assert_eq!(states.len(), 2, "each half should converge");
     }
@@ -123,11 +118,11 @@ fn an_old_fault_does_not_delay_the_search_after_a_new_one() {
     start.cut(&[(0, 4)]);
     start.broadcast(3, 1);
     for _ in 0..5 {
-        start.run(Duration::from_secs(70));
+        start.run(secs(70));
         let mut cluster = start.clone();
         cluster.cut(&[(0, 4), (1, 4)]);
         cluster.broadcast(3, 2);
-        cluster.run(Duration::from_secs(5));
+        cluster.run(secs(5));
         assert!(
             cluster.is_settled(),
             "n4 should have the item at {}",
@@ -145,8 +140,8 @@ fn a_lone_link_is_found_within_two_thirds_of_a_second_per_node() {
     cluster.cut(&cuts);
     cluster.broadcast(25, 1);
 
-    let failover = Duration::from_secs(8);
-    cluster.run(failover + Duration::from_secs(20));
+    let failover = secs(8);
+    cluster.run(failover + secs(20));
     assert!(cluster.is_settled());
 }
 
@@ -156,7 +151,7 @@ fn a_member_probes_its_whole_scope_before_it_starts_again() {
     (15..30).for_each(|node| cluster.kill(node));
     cluster.broadcast(0, 1);
 
-    let packets = cluster.run(Duration::from_secs(25));
+    let packets = cluster.run(secs(25));
     let probed: BTreeSet<usize> = packets
         .iter()
         .filter(|packet| packet.src == 7 && packet.dest >= 15)
@@ -171,7 +166,7 @@ fn a_dead_distant_leaf_does_not_set_the_pace() {
     let mut cluster = GossipCluster::warm(6, 1, 40);
     (3..6).for_each(|node| cluster.kill(node));
     for item in 0..8 {
-        cluster.run(Duration::from_secs(2));
+        cluster.run(secs(2));
         cluster.broadcast(1, item);
     }
 

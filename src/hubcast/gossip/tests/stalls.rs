@@ -5,10 +5,6 @@ use super::*;
 
 const NODES: usize = 5;
 
-const fn ms(millis: u64) -> Duration {
-    Duration::from_millis(millis)
-}
-
 /// Gives the leaves these items in turn, `gap` apart. Returns how many messages the nodes sent.
 fn load(cluster: &mut GossipCluster, items: std::ops::Range<u32>, gap: Duration) -> usize {
     let before = cluster.sent;
@@ -21,6 +17,7 @@ fn load(cluster: &mut GossipCluster, items: std::ops::Range<u32>, gap: Duration)
 
 #[test]
 fn values_meet_the_target_again_after_a_stall() {
+    let target = Config::default().latency_target;
     for (latency, delay) in [(100, 300), (100, 800), (150, 800), (100, 3000)] {
         for start in 0..20 {
             let mut cluster = GossipCluster::with_latency(NODES, latency);
@@ -33,11 +30,7 @@ fn values_meet_the_target_again_after_a_stall() {
             load(&mut cluster, 200..202, ms(1500));
 
             for item in 300..310 {
-                load(
-                    &mut cluster,
-                    item..item + 1,
-                    Config::default().latency_target,
-                );
+                load(&mut cluster, item..item + 1, target);
                 assert!(
                     cluster.held().all(|(_, held)| held.contains(&item)),
                     "{item} is late: latency {latency} ms, {delay} ms more after {start} items"

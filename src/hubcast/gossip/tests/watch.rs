@@ -3,10 +3,6 @@
 use super::cluster::{GossipCluster, Packet};
 use super::*;
 
-const fn secs(secs: u64) -> Duration {
-    Duration::from_secs(secs)
-}
-
 /// The nodes asked to watch the root, in ascending order.
 fn guards(packets: &[Packet]) -> Vec<usize> {
     let asked = packets.iter().filter(|p| p.src == 0 && p.segment.watch);
@@ -148,7 +144,7 @@ fn root_keeps_its_guards_while_pinging_a_dead_hub() {
     cluster.broadcast(1, 1);
     cluster.kill(1);
     // The root replies to its guards' pings while its own ping to n1 is outstanding.
-    cluster.run(Duration::from_millis(5131));
+    cluster.run(ms(5131));
     cluster.kill(0);
     cluster.run(secs(150));
     assert!(cluster.is_settled());
@@ -160,7 +156,7 @@ fn hub_keeps_its_guards_while_its_parent_is_unresponsive() {
     // The item reaches only n5, which is n2's leaf.
     cluster.broadcast(2, 1);
     cluster.kill(0);
-    cluster.run(Duration::from_millis(1200));
+    cluster.run(ms(1200));
     // The hub suspects the root during this time.
     let packets = cluster.run(secs(6));
     let to_guard = Vec::from_iter(packets.iter().filter(|p| (p.src, p.dest) == (2, 5)));
@@ -180,9 +176,9 @@ fn empty_leaf_notices_when_its_empty_hub_dies() {
         cluster.cut(&[(0, nodes - 1)]);
 
         cluster.restart(0);
-        cluster.run(Duration::from_millis(delay));
+        cluster.run(ms(delay));
         cluster.restart(leaf);
-        cluster.run(Duration::from_millis(1250));
+        cluster.run(ms(1250));
         cluster.kill(0);
 
         cluster.run(secs(60));

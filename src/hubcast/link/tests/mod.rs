@@ -36,8 +36,7 @@ fn new_link() -> Player {
 /// A link whose estimate has settled: the reordering window is minimal and the longest round trip
 /// is 210 ms. All 100 of its items are acknowledged.
 fn measured() -> Player {
-    let mut estimate = RoundTrip::default();
-    (0..100).for_each(|_| estimate.sample(Duration::from_millis(200), false));
+    let estimate = RoundTrip::of(&[200; 100]);
     assert_eq!(estimate.longest(), Duration::from_millis(210));
     let mut player = Player::new();
     player.link.set_round_trip_estimate(&estimate);

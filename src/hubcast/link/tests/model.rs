@@ -183,12 +183,19 @@ enum RestartKind {
 }
 
 impl End {
-    fn new(items: u8, restarts: u8, restart_kinds: &'static [RestartKind], limits: Limits) -> End {
+    fn new(bounds: Bounds, end: usize) -> End {
+        let is_tiny = |limit| bounds.tiny_limits.contains(&limit);
+        let limits = Limits::new(|limit| if is_tiny(limit) { 1 } else { usize::MAX });
+        let mut link = Link::new(FIRST_EPOCH, ACK_DELAY).with_limits(limits);
+        if bounds.has_deferrals {
+            link.defer_large_items(NOW, LATER);
+        }
+
         End {
-            link: Link::new(FIRST_EPOCH, ACK_DELAY).with_limits(limits),
-            items_left: items,
-            restarts_left: restarts,
-            restart_kinds,
+            link,
+            items_left: bounds.items[end],
+            restarts_left: bounds.restarts[end],
+            restart_kinds: bounds.restart_kinds[end],
             next_item: 0,
             held: 0,
             is_greeting_due: false,
@@ -406,26 +413,6 @@ impl End {
 }
 
 impl State {
-    fn initial(bounds: Bounds) -> State {
-        let is_tiny = |limit| bounds.tiny_limits.contains(&limit);
-        let limits = Limits::new(|limit| if is_tiny(limit) { 1 } else { usize::MAX });
-        let ends = [0, 1].map(|end| {
-            let (items, restarts) = (bounds.items[end], bounds.restarts[end]);
-            let mut end = End::new(items, restarts, bounds.restart_kinds[end], limits.clone());
-            if bounds.has_deferrals {
-                end.link.defer_large_items(NOW, LATER);
-            }
-            end
-        });
-        State {
-            ends,
-            drops: bounds.drops,
-            duplicates: bounds.duplicates,
-            early_timeouts: bounds.early_timeouts,
-            rejection: None,
-        }
-    }
-
     fn in_transit(&self) -> usize {
         self.ends.iter().map(|end| end.outbox.len()).sum()
     }
@@ -696,7 +683,14 @@ impl fmt::Display for State {
 }
 
 fn check_all(bounds: Bounds) {
-    check_all_states(&bounds, State::initial(bounds));
+    let initial = State {
+        ends: [0, 1].map(|end| End::new(bounds, end)),
+        drops: bounds.drops,
+        duplicates: bounds.duplicates,
+        early_timeouts: bounds.early_timeouts,
+        rejection: None,
+    };
+    check_all_states(&bounds, initial);
 }
 
 /// Loss and reordering in both directions, without restarts.
