@@ -225,7 +225,7 @@ impl Failure {
 
 /// The timestamp for lines that the testbed prints about a running node.
 pub fn time_prefix(now: Instant) -> String {
-    format!("t={:.6} ", now.as_micros() as f64 / 1e6)
+    format!("t={now} ")
 }
 
 /// Whether a message is a reply.

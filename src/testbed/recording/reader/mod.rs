@@ -394,7 +394,7 @@ impl<'a> Recorded<'a> {
 
     /// Converts a run-relative time to a story-relative one.
     fn since_begin(&self, time: Instant) -> Instant {
-        Instant::ZERO + (time - Instant::ZERO).saturating_sub(self.begin)
+        time - self.begin
     }
 
     /// A node's log lines. Empty if the node never started.

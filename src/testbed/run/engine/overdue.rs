@@ -51,7 +51,7 @@ pub fn examine_timeout(
     };
 
     if overdue != Overdue::Silent {
-        let sent = Instant::ZERO + (due - Instant::ZERO).saturating_sub(timeout);
+        let sent = due - timeout;
         let held_up = time_held_up(&host.stalls(), &[node], &(sent..due));
         failure.was_stalled = held_up >= LONG_DELAY && !has_own_reason(node, host, counts);
     }
