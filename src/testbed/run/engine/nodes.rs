@@ -140,7 +140,7 @@ impl NodeSlot {
     pub fn check_init_ok(&self, node: usize, incarnation: i64) -> Result<(), Failure> {
         if self.awaits_init_ok(incarnation) {
             // The node may have replied after the testbed stopped reading its output.
-            let reason = self.output.why_ignored();
+            let reason = self.output.why_ignored.as_ref();
             return Err(no_reply(node, "init after a restart", INIT_TIMEOUT, reason));
         }
         Ok(())
@@ -158,7 +158,7 @@ impl NodeSlot {
     /// Returns the new incarnation.
     pub fn restart(&mut self, now: Instant) -> i64 {
         // Maelstrom starts a new reader thread for each new process.
-        self.output.resume();
+        self.output.why_ignored = None;
         self.state = State::Starting;
         self.started_at = now;
         self.needs_init = true;

@@ -52,12 +52,6 @@ impl Progress {
         self.is_shown
     }
 
-    /// Whether it is time to redraw the line.
-    fn is_due(&self) -> bool {
-        let is_old = |at: std::time::Instant| at.elapsed() >= PROGRESS_INTERVAL;
-        self.is_shown && self.last_drawn.is_none_or(is_old)
-    }
-
     pub fn clear(&self) {
         if self.last_drawn.is_some() {
             terminal::clear_progress();
@@ -66,7 +60,8 @@ impl Progress {
 
     /// Redraws the progress line, if that is due.
     pub fn draw(&mut self, host: &dyn Host, schedule: &Schedule, counts: &Counts) {
-        if !self.is_due() {
+        let is_recent = |at: std::time::Instant| at.elapsed() < PROGRESS_INTERVAL;
+        if !self.is_shown || self.last_drawn.is_some_and(is_recent) {
             return;
         }
         self.last_drawn = Some(std::time::Instant::now());

@@ -1,7 +1,6 @@
 //! Rewrites a node's JSON as Maelstrom's parser reads it, where that differs from
 //! [ours](hubcast::json). The checkers see only the result.
 
-use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use hubcast::json::{Json, JsonError, JsonErrorKind};
@@ -17,10 +16,7 @@ pub fn repair(line: &[u8], error: &JsonError) -> Option<Vec<u8>> {
         JsonErrorKind::InvalidUtf8 => Some(String::from_utf8_lossy(line).into_owned().into_bytes()),
         // A log line may start with a number, which is not a message.
         JsonErrorKind::TrailingText if is_object => Some(line[..error.at].to_vec()),
-        JsonErrorKind::LoneSurrogate => match replace_lone_surrogates(line) {
-            Cow::Owned(repaired) => Some(repaired),
-            Cow::Borrowed(_) => None,
-        },
+        JsonErrorKind::LoneSurrogate => Some(replace_lone_surrogates(line)).filter(|it| it != line),
         _ if is_object => Some(escape_controls(line)).filter(|it| it.len() > line.len()),
         _ => None,
     }
@@ -47,14 +43,14 @@ fn escape_controls(line: &[u8]) -> Vec<u8> {
 ///
 /// JSON escapes a character above U+FFFF as a pair of *surrogates*: one from D800 to DBFF, then one
 /// from DC00 to DFFF. Either is meaningless alone.
-fn replace_lone_surrogates(line: &[u8]) -> Cow<'_, [u8]> {
+fn replace_lone_surrogates(line: &[u8]) -> Vec<u8> {
     const ESCAPE_LENGTH: usize = r"\u0000".len();
     let unit = |at: usize| -> Option<u16> {
         let digits = line.get(at..at + ESCAPE_LENGTH)?.strip_prefix(b"\\u")?;
         u16::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()
     };
 
-    let mut repaired = Cow::Borrowed(line);
+    let mut repaired = line.to_vec();
     let mut at = 0;
     while let Some(offset) = line[at..].iter().position(|&byte| byte == b'\\') {
         at += offset;
@@ -62,7 +58,7 @@ fn replace_lone_surrogates(line: &[u8]) -> Cow<'_, [u8]> {
             // A valid pair.
             (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => 2 * ESCAPE_LENGTH,
             (Some(0xd800..0xe000), _) => {
-                repaired.to_mut()[at..at + ESCAPE_LENGTH].copy_from_slice(b"\\ufffd");
+                repaired[at..at + ESCAPE_LENGTH].copy_from_slice(b"\\ufffd");
                 ESCAPE_LENGTH
             }
             // Skip the escaped character, which may be another backslash.

@@ -17,15 +17,17 @@ use super::lines::{
     Line, can_continue_after, describe_absent_dest, invalid_line, malformed, quote,
 };
 use super::net_log::{log_recv, log_send};
-use super::nodes::{Admission, BufferedLine, NodeSlot};
+use super::nodes::{Admission, BufferedLine};
 use super::replies::add_link_counters;
 use super::silence::Sent;
 use super::transport::Route;
 use super::{Engine, Phase};
 use crate::nodes::cluster;
 use crate::recording::event::{RunEvent, Trigger};
+use crate::run::result::Finding;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::ids;
+use crate::support::words::seconds;
 use crate::workloads::{FindingKind, Rule};
 use crate::world::network::{DropReason, MessageFault, Timing};
 use hubcast::json::Json;
@@ -67,7 +69,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Stops reading a node's output, and records why.
+    /// Stops reading a node's output, as Maelstrom would, and records why. `reason` is a sentence.
     fn ignore_node(
         &mut self,
         now: Instant,
@@ -75,15 +77,14 @@ impl Engine<'_> {
         reason: &str,
         trigger: Trigger,
     ) -> Result<(), Failure> {
-        let NodeSlot { name, output, .. } = &mut self.nodes[node];
-        output.ignore(
-            now,
-            name,
-            reason,
-            &trigger,
-            &self.schedule,
-            &mut self.counts,
-        );
+        let slot = &mut self.nodes[node];
+        let at = seconds(self.schedule.story_time(now).unwrap_or(now));
+        let text = format!("{reason}. {}", trigger.describe_effect(&slot.name, &at));
+
+        // The report lists these one per line.
+        let finding = Finding::new(trigger.finding_kind(), text.replace('\n', "; "));
+        self.counts.unread_nodes.push(finding.with_time(now));
+        slot.output.why_ignored = Some(text);
         self.recording
             .record(now, RunEvent::StopReading { node, trigger })
     }

@@ -28,7 +28,9 @@ pub struct Schedule {
     awake_at: Instant,
     /// The total delay caused by suspensions since the load began.
     postponed: Duration,
-    quiet_time: Duration,
+    /// How long the nodes get to converge between the load and the final requests. A story gives
+    /// them that time even if it has no such requests.
+    pub quiet_time: Duration,
     /// How long after the load a story's clock starts. `None` in any other run.
     story_delay: Option<Duration>,
     /// Whether the story's clock is held until the user's first step.
@@ -219,16 +221,6 @@ impl Schedule {
 
     pub fn extended_until(&self) -> Duration {
         self.extended_until
-    }
-
-    /// How long the nodes get to converge between the load and the final requests. A story gives
-    /// them that time even if it has no such requests.
-    pub fn quiet_time(&self) -> Duration {
-        self.quiet_time
-    }
-
-    pub fn set_quiet_time(&mut self, time: Duration) {
-        self.quiet_time = time;
     }
 
     pub fn load_start(&self) -> Instant {

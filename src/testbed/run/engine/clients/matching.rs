@@ -182,7 +182,7 @@ impl Clients {
         client: usize,
         id: RequestId,
     ) -> Option<String> {
-        let pending = self.pending_of(client)?;
+        let pending = self.pending.get(&client)?;
         if pending.id.address != id.address {
             return None;
         }

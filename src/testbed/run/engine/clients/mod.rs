@@ -79,8 +79,6 @@ struct Client {
     unmatched: Option<String>,
     /// Its last request, if it has been replaced since and has not begun another operation.
     last_before_closing: Option<RequestId>,
-    /// Whether it has a [held](Clients::hold) request.
-    is_held: bool,
 }
 
 /// A request that has neither completed nor timed out.
@@ -138,7 +136,7 @@ pub struct Clients {
     /// When the next client crashes; `None` if the load has no crashes.
     next_crash: Option<Instant>,
     /// Whether an operation is due and waiting for a free client.
-    is_operation_due: bool,
+    pub is_operation_due: bool,
 }
 
 impl Clients {
@@ -156,7 +154,6 @@ impl Clients {
                 final_requests: 0,
                 unmatched: None,
                 last_before_closing: None,
-                is_held: false,
             });
         }
 
@@ -270,23 +267,18 @@ impl Clients {
 
     /// Keeps a request that the client cannot send yet. The client is busy meanwhile.
     pub fn hold(&mut self, client: usize, request: Request) {
-        self.all[client].is_held = true;
         self.held.push((client, request));
     }
 
     /// Takes the requests that are [held](Self::hold) for this node, each with its client.
     pub fn take_held(&mut self, node: usize) -> Vec<(usize, Request)> {
         let is_own = |(client, _): &mut (usize, Request)| *client % self.node_ids.len() == node;
-        let taken: Vec<_> = self.held.extract_if(.., is_own).collect();
-        for &(client, _) in &taken {
-            self.all[client].is_held = false;
-        }
-        taken
+        self.held.extract_if(.., is_own).collect()
     }
 
     /// Takes the client's pending request, if it has this `id`.
     pub fn end_request(&mut self, client: usize, id: RequestId) -> Option<Request> {
-        if self.pending_of(client)?.id != id {
+        if self.pending.get(&client)?.id != id {
             return None;
         }
         self.pending.remove(&client).map(|pending| pending.request)
@@ -317,10 +309,6 @@ impl Clients {
         Some((node, operation.clone()))
     }
 
-    fn pending_of(&self, client: usize) -> Option<&Pending> {
-        self.pending.get(&client)
-    }
-
     fn pending_at(&self, node: usize) -> impl Iterator<Item = (usize, &Pending)> {
         self.pending
             .iter()
@@ -349,7 +337,7 @@ impl Clients {
     }
 
     fn is_free(&self, client: usize) -> bool {
-        !self.pending.contains_key(&client) && !self.all[client].is_held
+        !self.pending.contains_key(&client) && self.held.iter().all(|(other, _)| *other != client)
     }
 
     /// Whether all clients are idle: none awaits a reply, a restart or a retry of its final
@@ -400,10 +388,6 @@ impl Clients {
     /// Some workloads crash their clients on purpose. The first crash is due at once.
     pub fn begin_load(&mut self, now: Instant, load: &dyn Load) {
         self.next_crash = load.profile().crash_interval.map(|_| now);
-    }
-
-    pub fn set_operation_due(&mut self, is_due: bool) {
-        self.is_operation_due = is_due;
     }
 
     /// Claims the due operation, if there is one and a worker is free. Returns whether it did.
