@@ -10,9 +10,6 @@ use super::diagnosis::Diagnosis;
 use super::{Host, NodeState};
 use crate::support::failure::Failure;
 
-/// How to run a star that cannot be simulated. `trace` and `play` simulate any source of a star.
-pub const FOR_REAL_TIME: &str = "pass its executable to --bin, without --virtual";
-
 /// A node without I/O. It appends its messages to `out`.
 pub trait Node {
     fn handle_line(&mut self, now: Instant, line: &[u8], out: &mut Vec<u8>);
@@ -34,14 +31,9 @@ pub trait Node {
         false
     }
 
-    /// Whether it has turned out that the node cannot be simulated.
-    fn needs_real_time(&self) -> bool {
-        false
-    }
-
-    /// Why the node keeps the clock from advancing, if it does. The words follow its name.
-    fn describe_hang(&self) -> Option<String> {
-        None
+    /// Fails if the node, whose index is `_node`, has turned out not to run in virtual time.
+    fn check_simulation(&self, _node: usize) -> Result<(), Failure> {
+        Ok(())
     }
 
     /// See [`Host::partial_line`].
@@ -124,17 +116,11 @@ impl SansIoHost {
         let lines = BufRead::split(&out[..], b'\n').map_while(Result::ok);
         self.output.extend(lines.map(|line| (node, line)));
 
-        if program.needs_real_time() {
-            return Err(Failure::usage(format!(
-                "a star that waits outside `poll`, as in `thread::sleep` or with a second thread's \
-                 timer, needs real time: {FOR_REAL_TIME}"
-            )));
+        program.check_simulation(node)?;
+        if program.has_exited() {
+            return Err(Failure::died(node));
         }
-        match program.describe_hang() {
-            Some(reason) => Err(Failure::of(node, reason)),
-            None if program.has_exited() => Err(Failure::died(node)),
-            None => Ok(()),
-        }
+        Ok(())
     }
 
     /// Ends the turn of each node that has had input.

@@ -50,7 +50,8 @@ pub fn find_size_limit(output: &str) -> Option<String> {
         .then(|| format!("ulimit -f allows only {limit} bytes per file"))
 }
 
-fn size_limit() -> u64 {
+/// The limit of `ulimit -f`, in bytes.
+pub fn size_limit() -> u64 {
     Resource::FileSize.limits().map_or(UNLIMITED, |it| it.soft)
 }
 

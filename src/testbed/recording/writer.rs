@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::event::{NodeChange, RunEvent, Stage};
 use super::shown::ReadEncoder;
 use super::{HISTORY, MESSAGES, NODE_FILES, NODE_LOGS};
-use crate::nodes::rlimit::Resource;
+use crate::nodes::storage;
 use crate::support::failure::{Failure, with_path};
 use hubcast::json::{self, Object};
 use hubcast::time::Instant;
@@ -57,8 +57,7 @@ const MARKER_ROOM: u64 = 64;
 
 /// [`MAX_FILE`], or less under `ulimit -f`.
 fn max_file_size() -> u64 {
-    let limit = Resource::FileSize.limits().map_or(u64::MAX, |it| it.soft);
-    MAX_FILE.min(limit.saturating_sub(MARKER_ROOM))
+    MAX_FILE.min(storage::size_limit().saturating_sub(MARKER_ROOM))
 }
 
 /// Names the limit that truncates a file.

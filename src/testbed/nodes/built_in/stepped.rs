@@ -7,7 +7,7 @@ use hubcast::time::Instant;
 
 use super::process::{MAX_TURN, Stepper, TurnEnd};
 use crate::nodes::diagnosis::{Diagnosis, ProcessState};
-use crate::nodes::sans_io::{FOR_REAL_TIME, Node};
+use crate::nodes::sans_io::Node;
 use crate::nodes::{GAP_NOTE, NodeLog, NodeState};
 use crate::support::failure::Failure;
 use crate::support::words::{abridge, plural};
@@ -23,6 +23,9 @@ const MAX_STUCK_LOG: usize = 1000;
 
 /// What the stepper's way of including the star adds to the paths in panics and `dbg!`.
 const DETOUR: &str = "testbed/nodes/built_in/../../../";
+
+/// How to run a star that cannot be simulated. `trace` and `play` simulate any source of a star.
+const FOR_REAL_TIME: &str = "pass its executable to --bin, without --virtual";
 
 /// One star, in a stepper of its own.
 pub struct SteppedStar {
@@ -130,29 +133,30 @@ impl Node for SteppedStar {
         matches!(self.state, TurnEnd::Exited(_))
     }
 
-    fn needs_real_time(&self) -> bool {
-        matches!(self.state, TurnEnd::NeedsRealTime)
-    }
-
-    fn describe_hang(&self) -> Option<String> {
-        if matches!(self.state, TurnEnd::Stuck) {
-            Some(format!(
+    fn check_simulation(&self, node: usize) -> Result<(), Failure> {
+        let hang = match self.state {
+            TurnEnd::NeedsRealTime => {
+                return Err(Failure::usage(format!(
+                    "a star that waits outside `poll`, as in `thread::sleep` or with a second \
+                     thread's timer, needs real time: {FOR_REAL_TIME}"
+                )));
+            }
+            TurnEnd::Stuck => &format!(
                 "spent {} s in a single turn, which looks like an endless loop, or a wait outside \
                  `poll`, which needs real time: {FOR_REAL_TIME}",
                 MAX_TURN.as_secs()
-            ))
-        } else if self.idle_turns >= MAX_IDLE_TURNS {
-            let text = "never sleeps, so virtual time cannot pass: it keeps calling `poll` with a \
-                        timeout of zero, as when it has a deadline that is always due, or \
-                        rounds a wait of under 1 ms down";
-            Some(text.into())
-        } else if self.turns >= MAX_TURNS {
-            Some(format!(
+            ),
+            _ if self.idle_turns >= MAX_IDLE_TURNS => {
+                "never sleeps, so virtual time cannot pass: it keeps calling `poll` with a timeout \
+                 of zero, as when it has a deadline that is always due, or rounds a wait of under \
+                 1 ms down"
+            }
+            _ if self.turns >= MAX_TURNS => &format!(
                 "never sleeps, so virtual time cannot pass: it woke {MAX_TURNS} times at one instant"
-            ))
-        } else {
-            None
-        }
+            ),
+            _ => return Ok(()),
+        };
+        Err(Failure::of(node, hang))
     }
 
     fn partial_line(&self) -> String {

@@ -9,7 +9,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
-use super::echoes::{is_complaint, is_continuation, is_echo};
+use super::echoes::{is_complaint, is_continuation, is_echo, is_indented};
 use super::vocabulary::{has_any_word, shape_of};
 use super::{DUMP_HEADING, Diagnosis, join_lines};
 use crate::nodes::GAP_NOTE;
@@ -181,6 +181,6 @@ fn read_entries(log: impl BufRead) -> impl Iterator<Item = Vec<String>> {
 /// Whether `next` belongs to `line`, as the rest of a value, a detail or a stack trace.
 pub(super) fn is_same_entry(line: &str, next: &str) -> bool {
     let introduces_stack = next.ends_with(':') && has_any_word(next, STACK_HEADINGS);
-    let is_detail = line.ends_with(':') || next.starts_with([' ', '\t']);
+    let is_detail = line.ends_with(':') || is_indented(next);
     is_continuation(line, next) || introduces_stack || is_detail
 }

@@ -109,9 +109,7 @@ impl Files {
 
         let messages = run.read_messages(&self.messages);
         let history = run.read_history(&self.history);
-        if messages.is_err() || history.is_err() {
-            run.is_truncated = true;
-        }
+        run.is_truncated |= messages.is_err() || history.is_err();
 
         run.join_requests();
         run
