@@ -432,15 +432,13 @@ impl Races {
 
 #[cfg(test)]
 mod tests {
-    use crate::nodes::diagnosis::{Diagnosis, ProcessState};
+    use crate::nodes::diagnosis::tests::last_lines;
 
     const OWN: &str = "main.read(0xc000010000)\n\t/me/node.go:31 +0x25\n";
     const LIBRARY: &str = "encoding/json.Marshal(0x1)\n\t/go/src/encoding/json/encode.go:7 +0x1\n";
 
     fn quote(stderr: &str) -> String {
-        let mut diagnosis = Diagnosis::default();
-        diagnosis.read(stderr.as_bytes());
-        let text = diagnosis.describe_last_lines(ProcessState::Ended);
+        let text = last_lines(stderr);
         text.split_once("stderr:\n").unwrap().1.replace('\t', "")
     }
 

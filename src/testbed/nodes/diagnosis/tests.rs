@@ -9,6 +9,16 @@ fn diagnose(stderr: &str) -> Diagnosis {
     diagnosis
 }
 
+/// Describes a process that wrote this and exited.
+pub(super) fn last_lines(stderr: &str) -> String {
+    diagnose(stderr).describe_last_lines(ProcessState::Ended)
+}
+
+/// The excerpt of this log.
+fn quote(log: &str) -> Vec<String> {
+    Excerpt::of(log.as_bytes()).quote()
+}
+
 /// A goroutine's stack, given as "function@line", innermost first.
 fn stack(id: usize, reason: &str, frames: &[&str]) -> String {
     let frame = |frame: &&str| {
@@ -84,7 +94,7 @@ fn a_fatal_error_is_quoted_however_many_stacks_follow() {
     let first = stack(7, "running", &["runtime.throw@4", "main.store@31"]);
     let others = stack(8, "sleep", &["main.retry@58"]).repeat(2000);
     let stderr = format!("fatal error: concurrent map writes\n{first}{others}");
-    let text = diagnose(&stderr).describe_last_lines(ProcessState::Ended);
+    let text = last_lines(&stderr);
     text.assert_starts_with("; fatal error: concurrent map writes (at node.go:31)\n");
 }
 
@@ -221,7 +231,7 @@ fn a_long_report_is_quoted_from_its_start_whatever_surrounds_it() {
     }
 
     let untimed = format!("Error: no cache\ngot 1\ngot 2\n{heading}{frames}");
-    let text = diagnose(&untimed).describe_last_lines(ProcessState::Ended);
+    let text = last_lines(&untimed);
     text.assert_contains_all(&["ERROR: AddressSanitizer", "node.c:16"]);
 }
 
@@ -264,7 +274,7 @@ fn an_error_just_before_an_exit_does_not_hide_the_last_line() {
 fn our_note_in_a_truncated_log_is_not_the_nodes() {
     let note = "[log truncated: 9 bytes omitted here]\n";
     assert_eq!(count_evidence(note), 0);
-    assert_eq!(Excerpt::of(note.as_bytes()).quote(), [""; 0]);
+    assert_eq!(quote(note), [""; 0]);
 }
 
 /// Each sample starts with a line that has the expected severity and summary.
@@ -276,7 +286,7 @@ fn a_stack_trace_is_reduced_to_its_error_and_the_users_line() {
         let found = found.exception().expect(expected);
         assert_eq!(format!("{:?}: {found}", found.severity()), expected);
 
-        let crash = diagnose(trace).describe_last_lines(ProcessState::Ended);
+        let crash = last_lines(trace);
         assert_eq!(crash.lines().next(), Some(&*format!("; {found}")));
         crash.assert_lacks("stack backtrace:");
         for library in ["/lib/python", "java.base", "node:internal", "core::"] {
@@ -289,11 +299,9 @@ fn a_stack_trace_is_reduced_to_its_error_and_the_users_line() {
 fn a_crash_also_quotes_the_panic_that_led_to_it() {
     let stderr = "thread 'a' panicked at src/a.rs:3:5:\nno peers\n\
                   thread 'main' panicked at src/main.rs:9:1:\npoisoned\n";
-    diagnose(stderr)
-        .describe_last_lines(ProcessState::Ended)
-        .assert_starts_with(
-            "; panic: poisoned (at src/main.rs:9)\nit had logged panic: no peers (at src/a.rs:3)\n",
-        );
+    last_lines(stderr).assert_starts_with(
+        "; panic: poisoned (at src/main.rs:9)\nit had logged panic: no peers (at src/a.rs:3)\n",
+    );
 }
 
 #[test]
@@ -380,7 +388,7 @@ fn the_standard_library_of_go_is_recognised_by_its_path() {
     let is_skipped = |function: &str, path: &str| {
         let stack = format!("{function}()\n\t{path}:7\nmain.list()\n\t/me/list.go:15\n");
         let stderr = format!("panic: oops\n\ngoroutine 1 [running]:\n{stack}");
-        let text = diagnose(&stderr).describe_last_lines(ProcessState::Ended);
+        let text = last_lines(&stderr);
         text.starts_with("; panic: oops (at list.go:15)")
     };
 
@@ -414,14 +422,12 @@ fn the_standard_library_of_go_is_recognised_by_its_path() {
 
 #[test]
 fn a_thrown_object_is_quoted_as_a_whole() {
-    let text = diagnose("{\n  code: 13,\n  text: 'no'\n}\n\nNode.js v20.1.0\n")
-        .describe_last_lines(ProcessState::Ended);
+    let text = last_lines("{\n  code: 13,\n  text: 'no'\n}\n\nNode.js v20.1.0\n");
     text.assert_starts_with("; it last logged: { code: 13, text: 'no' }\n");
 }
 
 #[test]
 fn an_excerpt_has_all_but_start_up_lines_and_copies_of_messages() {
-    let quote = |log: &str| Excerpt::of(log.as_bytes()).quote();
     let copies = "got {\n  src: 'c1',\n  body: {}\n}\nSent {\"src\":\"n0\",\"type\":\"error\"}\n";
     let routine = format!("starting\nNode n0 initialized\nMy neighbors are [n1]\n{copies}");
     assert_eq!(quote(&format!("{routine}SIGQUIT: quit\nPC=0x1\n")), [""; 0]);
@@ -444,17 +450,17 @@ fn chatter_does_not_crowd_a_rare_line_out_of_an_excerpt() {
     let rounds: String = (0..50).map(|round| format!("round {round}\n")).collect();
     let log = format!("{rounds}Thread 1 killed\n\tin gossip\n");
     let expected = ["round 0 (50 like this)", "Thread 1 killed", "  in gossip"];
-    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+    assert_eq!(quote(&log), expected);
 
     let log = format!("{log}failed\nfailed");
     let expected = ["Thread 1 killed", "  in gossip", "failed (2 like this)"];
-    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+    assert_eq!(quote(&log), expected);
 }
 
 #[test]
 fn an_excerpt_has_the_line_above_a_stack_trace() {
     let log = "started\nnode: empty list\nCallStack (from HasCallStack):\n  head, called at A.hs:2";
-    assert_eq!(Excerpt::of(log.as_bytes()).quote()[0], "node: empty list");
+    assert_eq!(quote(log)[0], "node: empty list");
 }
 
 #[test]
@@ -473,7 +479,6 @@ fn an_excerpt_of_a_long_log_comes_from_both_ends() {
 
 #[test]
 fn a_crash_does_not_quote_that_the_node_was_initialized() {
-    let last_lines = |log| diagnose(log).describe_last_lines(ProcessState::Ended);
     last_lines("2026/01/02 03:04:05 Node n0 initialized\n").assert_lacks("initialized");
     last_lines("node n0 not initialized\n").assert_contains("not initialized");
 }
@@ -487,12 +492,12 @@ fn a_line_about_a_crash_hides_no_other() {
         "odd",
         "FATAL gossip crashed while starting",
     ];
-    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+    assert_eq!(quote(log), expected);
 }
 
 #[test]
 fn an_excerpt_is_picked_by_rank_and_quoted_in_the_logs_order() {
     let log = "one\n two\n three\nfour\n five\n six\nfailed\nFATAL\n";
     let expected = ["one", " two", " three", "four", "failed", "FATAL"];
-    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+    assert_eq!(quote(log), expected);
 }

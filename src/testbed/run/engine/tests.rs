@@ -245,18 +245,25 @@ fn a_pause_excuses_a_late_reply_except_with_all_quirks() {
     assert!(unread_nodes("").is_empty());
 }
 
+/// Counts messages from n0 to n1 with these bodies.
+fn count_messages(options: &Options, bodies: &[impl AsRef<[u8]>]) -> Counts {
+    let mut transport = Transport::new(options);
+    let mut counts = Counts::default();
+    for body in bodies {
+        let body = Json::parse(body.as_ref()).unwrap();
+        transport.count(Instant::ZERO, 0, 1, &body, &mut counts);
+    }
+    counts
+}
+
 #[test]
 fn a_delta_without_values_counts_as_an_ack() {
-    let mut transport = Transport::new(&options(Job::Test, "--bin hubcast"));
-    let mut counts = Counts::default();
-    for body in [
+    let bodies = [
         r#"{"type":"delta","offset":0,"values":[7],"ack":0}"#,
         r#"{"type":"delta","messages":[7]}"#,
         r#"{"type":"delta","offset":1,"values":[],"ack":1}"#,
-    ] {
-        let body = Json::parse(body.as_bytes()).unwrap();
-        transport.count(Instant::ZERO, 0, 1, &body, &mut counts);
-    }
+    ];
+    let counts = count_messages(&options(Job::Test, "--bin hubcast"), &bodies);
     assert_eq!((counts.server.delta, counts.server.ack), (2, 1));
 }
 
@@ -264,18 +271,9 @@ fn a_delta_without_values_counts_as_an_ack() {
 fn retransmissions_are_counted_only_in_the_stars_streams() {
     let count = |second: &str| {
         let options = options(Job::Partition, "--bin star");
-        let mut transport = Transport::new(&options);
-        let mut counts = Counts::default();
-        for fields in [r#""type":"delta","offset":0,"values":[7]"#, second] {
-            let body = format!(r#"{{{fields},"ack":9}}"#);
-            transport.count(
-                Instant::ZERO,
-                0,
-                1,
-                &Json::parse(body.as_bytes()).unwrap(),
-                &mut counts,
-            );
-        }
+        let first = r#""type":"delta","offset":0,"values":[7]"#;
+        let bodies = [first, second].map(|fields| format!(r#"{{{fields},"ack":9}}"#));
+        let counts = count_messages(&options, &bodies);
 
         assert!(
             counts.problems.all().is_empty(),
