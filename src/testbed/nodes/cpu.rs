@@ -7,7 +7,7 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use super::procfs::{list_processes, list_thread_states};
+use super::procfs::{list_members, list_thread_states};
 use crate::support::words::plural;
 
 /// The unit of CPU time in `/proc/PID/stat`: Linux's `USER_HZ` is 100.
@@ -105,7 +105,7 @@ pub fn advise_flushing(advice: &str, was_idle: bool) -> String {
 /// The CPU time of each of these process groups, including its members that have exited.
 pub(super) fn measure_groups(groups: &[u32]) -> BTreeMap<u32, Duration> {
     let mut times = BTreeMap::new();
-    for (process, group) in list_processes().filter(|(_, group)| groups.contains(group)) {
+    for (process, group) in list_members(groups) {
         let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
         *times.entry(group).or_default() += parse_cpu_time(&stat).unwrap_or_default();
     }
@@ -124,8 +124,7 @@ fn parse_cpu_time(stat: &str) -> Option<Duration> {
 pub(super) fn find_runnable(groups: &[u32]) -> Vec<u32> {
     let mut runnable = groups.to_vec();
     for _ in 0..CHECKS {
-        let members = list_processes().filter(|(_, group)| runnable.contains(group));
-        let active: Vec<u32> = members
+        let active: Vec<u32> = list_members(&runnable)
             .filter(|(process, _)| list_thread_states(*process).contains(['R', 'D']))
             .map(|(_, group)| group)
             .collect();

@@ -22,6 +22,11 @@ pub fn list_processes() -> impl Iterator<Item = (u32, u32)> {
     processes.filter_map(|id| Some((id, find_group(id)?)))
 }
 
+/// Lists each process in these `groups`, and its group.
+pub fn list_members(groups: &[u32]) -> impl Iterator<Item = (u32, u32)> {
+    list_processes().filter(|(_, group)| groups.contains(group))
+}
+
 /// The state of each of a process's threads, as the letter that `ps` shows.
 pub(super) fn list_thread_states(process: u32) -> String {
     let threads = list_numeric_entries(&format!("/proc/{process}/task"));

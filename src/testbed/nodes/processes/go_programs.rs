@@ -9,7 +9,7 @@ use std::sync::Mutex;
 use std::time::SystemTime;
 
 use crate::nodes::locked;
-use crate::nodes::procfs::list_processes;
+use crate::nodes::procfs::list_members;
 
 /// The header of a Go binary's build information starts with 0xff and these bytes, followed by the
 /// pointer size. It is aligned to 16 bytes. See Go's `debug/buildinfo`.
@@ -51,9 +51,7 @@ fn is_go_node(path: &Path) -> bool {
 /// Finds the Go processes in these groups, as (process, group) pairs. On Linux, that includes the
 /// children of a script. Elsewhere only the leaders are known, which run `program`.
 pub fn find_go_processes(groups: &[u32], program: &Path) -> Vec<(u32, u32)> {
-    let mut members: Vec<(u32, u32)> = list_processes()
-        .filter(|(_, group)| groups.contains(group))
-        .collect();
+    let mut members = Vec::from_iter(list_members(groups));
     if members.is_empty() {
         // A group has the ID of its leader.
         let leaders = groups.iter().map(|&group| (group, group));
