@@ -1,9 +1,21 @@
 //! Finds cycles in a directed graph, for the transaction checkers.
 //!
-//! Nodes are numbered from 0, and `edges[n]` lists node n's successors. Both functions take linear
+//! Nodes are numbered from 0, and `edges[n]` lists node n's successors. All functions take linear
 //! time.
 
 use std::collections::{BTreeMap, VecDeque};
+
+/// Builds a graph of `nodes` nodes from its edges, which are (from, to) pairs.
+pub fn from_pairs(
+    nodes: usize,
+    pairs: impl IntoIterator<Item = (usize, usize)>,
+) -> Vec<Vec<usize>> {
+    let mut edges = vec![Vec::new(); nodes];
+    for (from, to) in pairs {
+        edges[from].push(to);
+    }
+    edges
+}
 
 /// The strongly connected components with at least two nodes. Each is sorted, and they are ordered
 /// by their first node.
@@ -164,30 +176,22 @@ pub mod tests {
         reaches
     }
 
-    fn graph(nodes: usize, pairs: &[(usize, usize)]) -> Vec<Vec<usize>> {
-        let mut edges = vec![Vec::new(); nodes];
-        for &(from, to) in pairs {
-            edges[from].push(to);
-        }
-        edges
-    }
-
     #[test]
     fn a_graph_without_cycles_has_no_components() {
-        let edges = graph(4, &[(0, 1), (0, 2), (1, 3), (2, 3)]);
+        let edges = from_pairs(4, [(0, 1), (0, 2), (1, 3), (2, 3)]);
         assert_eq!(components(&edges), [[0; 0]; 0]);
     }
 
     #[test]
     fn disjoint_cycles_are_separate_components() {
         let pairs = [(5, 1), (1, 3), (3, 5), (3, 2), (2, 4), (4, 2), (0, 1)];
-        let edges = graph(6, &pairs);
+        let edges = from_pairs(6, pairs);
         assert_eq!(components(&edges), [vec![1, 3, 5], vec![2, 4]]);
     }
 
     #[test]
     fn finds_the_shortest_cycle_in_a_component() {
-        let edges = graph(5, &[(0, 1), (1, 2), (2, 3), (3, 0), (1, 4), (4, 0)]);
+        let edges = from_pairs(5, [(0, 1), (1, 2), (2, 3), (3, 0), (1, 4), (4, 0)]);
         let all = components(&edges);
         assert_eq!(all, [[0, 1, 2, 3, 4]]);
         assert_eq!(cycle(&edges, &all[0]), [0, 1, 4]);
@@ -197,9 +201,9 @@ pub mod tests {
     fn a_long_chain_does_not_overflow_the_stack() {
         let nodes = 200_000;
         let mut pairs: Vec<(usize, usize)> = (1..nodes).map(|node| (node - 1, node)).collect();
-        assert_eq!(components(&graph(nodes, &pairs)).len(), 0);
+        assert_eq!(components(&from_pairs(nodes, pairs.clone())).len(), 0);
         pairs.push((nodes - 1, 0));
-        let edges = graph(nodes, &pairs);
+        let edges = from_pairs(nodes, pairs);
         let all = components(&edges);
         assert_eq!(all[0].len(), nodes);
         assert_eq!(cycle(&edges, &all[0]).len(), nodes);
@@ -220,7 +224,7 @@ pub mod tests {
                 .collect();
             expected.sort();
             expected.dedup();
-            let found = components(&graph(nodes, &pairs));
+            let found = components(&from_pairs(nodes, pairs.clone()));
             assert_eq!(found, expected, "for the edges {pairs:?}");
         }
     }

@@ -23,6 +23,7 @@ mod origins;
 pub mod steps;
 #[cfg(test)]
 pub mod tests;
+pub mod txn;
 
 use super::{AnomalyKind, Problems, Rule};
 pub use models::Consistency;

@@ -1,6 +1,7 @@
 //! Names the anomaly that a cycle shows, and explains the cycle to the user.
 
 use super::{Hop, Kind};
+use crate::support::words::join;
 use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::anomalies::Anomaly;
 use crate::workloads::transactions::models::{Cycle, Order};
@@ -44,7 +45,7 @@ pub(super) fn classify<R>(hops: &[Hop<R>]) -> AnomalyKind {
 
 /// Describes a cycle, ending with the hop that goes furthest back in the history.
 pub(super) fn describe<R: Copy>(hops: &[Hop<R>], history: &impl Describe<R>) -> Anomaly {
-    let distance_back = |&index: &usize| hops[index].from.saturating_sub(hops[index].to);
+    let distance_back = |&index: &usize| hops[index].from.saturating_sub(hops[index].edge.to);
     let furthest_back = (0..hops.len()).max_by_key(distance_back).unwrap_or(0);
     let mut hops = hops.to_vec();
     hops.rotate_left(furthest_back + 1);
@@ -69,15 +70,14 @@ fn explain_cycle<R: Copy>(hops: &[Hop<R>], history: &impl Describe<R>) -> String
         let names: Vec<String> = hops.iter().map(|hop| format!("T{}", hop.from)).collect();
         format!("{} took effect in this order", names.join(", "))
     } else {
-        let clauses = earlier.iter().map(|hop| explain_hop(hop, history));
-        clauses.collect::<Vec<_>>().join(", ")
+        join(earlier.iter().map(|hop| explain_hop(hop, history)), ", ")
     };
     format!("{premise}, but {}", explain_hop(last, history))
 }
 
 /// Says why one transaction came before another.
 fn explain_hop<R: Copy>(hop: &Hop<R>, history: &impl Describe<R>) -> String {
-    let Hop { from, to, edge } = *hop;
+    let (from, to, edge) = (hop.from, hop.edge.to, hop.edge);
     match edge.reason {
         Some(reason) => {
             let reason = history.dependency(from, to, reason);

@@ -51,11 +51,10 @@ struct Edge<R> {
     reason: Option<R>,
 }
 
-/// A step in a cycle, from one transaction to another.
+/// A step in a cycle, from one transaction along one of its edges.
 #[derive(Clone, Copy)]
 struct Hop<R> {
     from: usize,
-    to: usize,
     edge: Edge<R>,
 }
 

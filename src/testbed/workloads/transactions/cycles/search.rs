@@ -276,7 +276,6 @@ impl<'a, R: Copy> Search<'a, R> {
         while let Some((before, edge)) = self.reached[at.index()] {
             path.push(Hop {
                 from: before.txn,
-                to: at.txn,
                 edge,
             });
             at = before;

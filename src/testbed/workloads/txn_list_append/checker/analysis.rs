@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::versions::{Version, VersionId};
-use super::{FinalList, ListTxnState, Lists, StoredStep, format_list};
+use super::{FinalList, Lists, StoredStep, format_list};
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::{AnomalyKind, FindingKind, Problems, Rule};
 
@@ -67,14 +67,6 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    /// The definite error that a transaction failed with, if it did.
-    pub fn rejection(&self, number: usize) -> Option<i64> {
-        match self.history.txns[number].outcome {
-            ListTxnState::Rejected(code) => Some(code),
-            _ => None,
-        }
-    }
-
     /// Every read by an acknowledged transaction, except for the final reads.
     pub fn reads(&self) -> impl Iterator<Item = Read> + use<'a> {
         let txns = self.history.txns.iter().enumerate();
@@ -114,7 +106,7 @@ impl<'a> Analysis<'a> {
             }
 
             // Aborted read (G1a): the transaction that appended it failed.
-            if let Some(code) = self.rejection(writer) {
+            if let Some(code) = self.history.txns[writer].rejection() {
                 let text = format!(
                     "T{reader} read {element} from key {key}, which T{writer} appended, \
                      although T{writer} failed with definite error {code}"
@@ -133,7 +125,7 @@ impl<'a> Analysis<'a> {
         let (key, element) = (version.key, version.last);
         if let Some(previous) = self.history.versions.last(version.before)
             && let Some(&Append { writer: failed, .. }) = self.appends.get(&(key, previous))
-            && let Some(code) = self.rejection(failed)
+            && let Some(code) = self.history.txns[failed].rejection()
         {
             let text = format!(
                 "T{writer} appended {element} to key {key} after T{failed}'s {previous}, \
@@ -179,10 +171,9 @@ impl<'a> Analysis<'a> {
         let mut reported_keys = BTreeSet::new();
         for (id, version) in versions.iter() {
             let (key, position, reader) = (version.key, version.length, version.reader);
-            if prefixes_of_longest.contains(&id) || reported_keys.contains(&key) {
+            if prefixes_of_longest.contains(&id) || !reported_keys.insert(key) {
                 continue;
             }
-            reported_keys.insert(key);
 
             let longest = self.longest[&key];
             let other_reader = versions.get(longest).reader;
@@ -202,7 +193,7 @@ impl<'a> Analysis<'a> {
     pub fn check_lost_updates(&mut self) {
         let mut first_updaters: BTreeMap<(i64, Option<VersionId>), usize> = BTreeMap::new();
         for (number, txn) in self.history.txns.iter().enumerate() {
-            if !txn.is_acknowledged() {
+            if !txn.is_counted() {
                 continue;
             }
 
@@ -228,7 +219,7 @@ impl<'a> Analysis<'a> {
             let returned: BTreeSet<i64> = list.elements.iter().copied().collect();
             let appends_to_key = self.appends.range((*key, i64::MIN)..=(*key, i64::MAX));
             for (&(_, element), &Append { writer, .. }) in appends_to_key {
-                if self.history.txns[writer].is_acknowledged() && !returned.contains(&element) {
+                if self.history.txns[writer].is_counted() && !returned.contains(&element) {
                     let text = format!(
                         "{node}'s final read of key {key} is missing {element}, which T{writer} \
                          appended"

@@ -101,17 +101,13 @@ impl Lists {
     /// Reports the first element that occurs twice in a list. Clients append each only once.
     fn check_duplicates(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
         let mut seen = BTreeSet::new();
-        for &element in elements {
-            let is_new = seen.insert(element);
-            if !is_new {
-                let text = format!(
-                    "T{number} at {node} read {element} twice in one list of key {key}, but it was \
-                     appended once"
-                );
-                self.anomalies
-                    .add(AnomalyKind::DuplicateElements, &[number], text);
-                return;
-            }
+        if let Some(element) = elements.iter().find(|&&element| !seen.insert(element)) {
+            let text = format!(
+                "T{number} at {node} read {element} twice in one list of key {key}, but it was \
+                 appended once"
+            );
+            self.anomalies
+                .add(AnomalyKind::DuplicateElements, &[number], text);
         }
     }
 

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use super::analysis::Analysis;
-use super::{ListTxnState, Txn};
 use crate::workloads::transactions::cycles::{Dependencies, Kind, Span};
 use crate::workloads::transactions::report_empty_graph;
+use crate::workloads::transactions::txn::Txn;
 
 /// Why one transaction depends on another.
 #[derive(Clone, Copy, Debug)]
@@ -27,43 +27,11 @@ pub enum Reason {
 /// The transactions that read each list, by its key and last element (`None` if it was empty).
 type Readers = BTreeMap<(i64, Option<i64>), Vec<usize>>;
 
-/// The order of appends, according to each key's longest list.
-#[derive(Default)]
-struct AppendOrder {
-    /// The element before each (key, element), or `None` if it is the first in its list.
-    predecessors: BTreeMap<(i64, i64), Option<i64>>,
-    /// The last element of each key's list.
-    newest: BTreeMap<i64, i64>,
-}
-
-/// Where an element comes in its key's order of appends.
-struct Place {
-    /// Whether it is in the longest list.
-    is_seen: bool,
-    /// The last element that is known to precede it, if any.
-    last: Option<i64>,
-}
-
-impl AppendOrder {
-    fn place_of(&self, key: i64, element: i64) -> Place {
-        match self.predecessors.get(&(key, element)) {
-            Some(&last) => Place {
-                is_seen: true,
-                last,
-            },
-            None => Place {
-                is_seen: false,
-                last: self.newest.get(&key).copied(),
-            },
-        }
-    }
-}
-
 impl Analysis<'_> {
     /// Reports forbidden dependency cycles. Returns `false` if there may be more.
     pub fn check_dependencies(&mut self) -> bool {
         let history = self.history;
-        let spans: Vec<Option<Span>> = history.txns.iter().map(span).collect();
+        let spans: Vec<Option<Span>> = history.txns.iter().map(Txn::span).collect();
         let mut dependencies = Dependencies::new(&spans);
         let readers = self.add_read_dependencies(&mut dependencies);
         self.add_append_dependencies(&readers, &mut dependencies);
@@ -71,7 +39,7 @@ impl Analysis<'_> {
         // Elle cannot analyse a history without dependencies. Steps with non-integer keys were left
         // out, and may hide some.
         let models = history.models;
-        let has_replies = history.txns.iter().any(Txn::is_acknowledged);
+        let has_replies = history.txns.iter().any(Txn::is_counted);
         if has_replies && !history.has_other_keys && dependencies.is_empty(models.order()) {
             report_empty_graph(&mut self.problems);
         }
@@ -82,7 +50,8 @@ impl Analysis<'_> {
     /// The transaction that appended this element, unless it was rejected.
     fn writer(&self, key: i64, element: i64) -> Option<usize> {
         let writer = self.appends.get(&(key, element))?.writer;
-        self.rejection(writer).is_none().then_some(writer)
+        let rejection = self.history.txns[writer].rejection();
+        rejection.is_none().then_some(writer)
     }
 
     /// Orders each read after the append of its last element. Returns who read what.
@@ -114,7 +83,7 @@ impl Analysis<'_> {
     ///
     /// `readers` holds the transactions that read each list, by the list's key and last element.
     fn add_append_dependencies(&self, readers: &Readers, dependencies: &mut Dependencies<Reason>) {
-        let order = self.append_order();
+        let predecessors = self.find_predecessors();
         for &(key, element) in self.appends.keys() {
             // An append has no writer if its transaction was rejected.
             let Some(writer) = self.writer(key, element) else {
@@ -122,7 +91,13 @@ impl Analysis<'_> {
             };
             // `last` is the element before this one in the longest list or, for an unseen append,
             // that list's last element. It is `None` if there is no such element.
-            let Place { is_seen, last } = order.place_of(key, element);
+            let (is_seen, last) = match predecessors.get(&(key, element)) {
+                Some(&before) => (true, before),
+                None => (
+                    false,
+                    self.history.versions.last(self.longest.get(&key).copied()),
+                ),
+            };
 
             // The writer came after the transaction that appended `last`.
             if let Some(last) = last
@@ -145,29 +120,16 @@ impl Analysis<'_> {
         }
     }
 
-    fn append_order(&self) -> AppendOrder {
-        let mut order = AppendOrder::default();
+    /// The element before each (key, element) in its key's longest list, or `None` for the first.
+    fn find_predecessors(&self) -> BTreeMap<(i64, i64), Option<i64>> {
+        let mut predecessors = BTreeMap::new();
         for (&key, &longest) in &self.longest {
             let mut last = None;
             for element in self.history.versions.elements(Some(longest)) {
-                order.predecessors.entry((key, element)).or_insert(last);
+                predecessors.entry((key, element)).or_insert(last);
                 last = Some(element);
             }
-            if let Some(last) = last {
-                order.newest.insert(key, last);
-            }
         }
-        order
+        predecessors
     }
-}
-
-/// A transaction's place in time, or `None` if it did not happen or is a final read.
-fn span(txn: &Txn) -> Option<Span> {
-    let ended = match txn.outcome {
-        ListTxnState::Done { ended, .. } => Some(ended),
-        ListTxnState::Open => None,
-        ListTxnState::Rejected(_) | ListTxnState::FinalRead => return None,
-    };
-    let client = txn.id.client;
-    Some(Span { client, ended })
 }

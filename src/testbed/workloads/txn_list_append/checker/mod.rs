@@ -38,11 +38,13 @@ use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
+use crate::support::words::join;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::Describe;
 use crate::workloads::transactions::load::Checker;
+use crate::workloads::transactions::txn::{Outcome, Txn};
 use crate::workloads::transactions::{Consistency, TOO_MANY_DEPENDENCIES};
-use crate::workloads::{Mark, Operation, OperationId, Problems, Verdict, elements};
+use crate::workloads::{Mark, Operation, Problems, Verdict, elements};
 use analysis::Analysis;
 use dependencies::Reason;
 use versions::{VersionId, Versions};
@@ -64,7 +66,7 @@ pub enum ListOp {
 #[derive(Debug, Default)]
 pub struct Lists {
     models: Consistency,
-    txns: Vec<Txn>,
+    txns: Vec<Txn<StoredStep>>,
     /// The requested steps for each transaction that is still awaiting a reply.
     requested: BTreeMap<usize, Vec<ListOp>>,
     versions: Versions,
@@ -84,38 +86,11 @@ struct FinalList {
     elements: Vec<i64>,
 }
 
-#[derive(Debug)]
-struct Txn {
-    id: OperationId,
-    /// The reply's steps, or the request's appends if there was no reply.
-    steps: Vec<StoredStep>,
-    outcome: ListTxnState,
-}
-
-impl Txn {
-    /// Whether a node acknowledged the transaction. Final reads do not count.
-    fn is_acknowledged(&self) -> bool {
-        matches!(self.outcome, ListTxnState::Done { .. })
-    }
-}
-
 /// A step that refers to a list's version instead of storing its elements.
 #[derive(Clone, Copy, Debug)]
 enum StoredStep {
     Read(i64, Option<VersionId>),
     Append(i64, i64),
-}
-
-#[derive(Debug, PartialEq)]
-enum ListTxnState {
-    /// The outcome is unknown, at least for now.
-    Open,
-    /// Acknowledged by `node`. `ended` is the number of transactions that had begun by then.
-    Done { node: String, ended: usize },
-    /// Failed with this definite error.
-    Rejected(i64),
-    /// A final read. Maelstrom doesn't perform these.
-    FinalRead,
 }
 
 impl Checker for Lists {
@@ -148,12 +123,7 @@ impl Checker for Lists {
             ListOp::Append(key, element) => Some(StoredStep::Append(key, element)),
             _ => None,
         });
-        let begun = Mark::default();
-        self.txns.push(Txn {
-            id: OperationId { begun, client },
-            steps: appends.collect(),
-            outcome: ListTxnState::Open,
-        });
+        self.txns.push(Txn::new(client, appends.collect()));
         let number = self.txns.len() - 1;
         self.requested.insert(number, steps);
         number
@@ -169,16 +139,20 @@ impl Checker for Lists {
 
     fn handle_ok(&mut self, operation: &Operation, steps: Vec<ListOp>) {
         let (node, number) = (&operation.node, operation.id as usize);
+        let requested = self.requested.remove(&number).unwrap_or_default();
+        let txns_begun = self.txns.len();
+        self.txns[number].acknowledge(operation, txns_begun);
+
         if operation.is_final {
-            self.handle_final_read(node, number, steps);
+            self.handle_final_read(node, steps);
         } else {
-            self.handle_txn_ok(node, number, &steps);
+            self.handle_txn_ok(node, number, &requested, &steps);
         }
     }
 
     fn handle_rejection(&mut self, number: usize, code: i64) {
         self.requested.remove(&number);
-        self.txns[number].outcome = ListTxnState::Rejected(code);
+        self.txns[number].outcome = Outcome::Rejected(code);
     }
 
     fn verdict(&self) -> Verdict {
@@ -208,16 +182,14 @@ impl Checker for Lists {
 
 impl Lists {
     /// Handles `node`'s reply to transaction `number`. Runs the checks that need only this reply,
-    /// stores its `steps` (reads and appends) for the final analysis, and marks it as done.
-    fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[ListOp]) {
-        let requested = self.requested.remove(&number).unwrap_or_default();
-
+    /// and stores its `steps` (reads and appends) for the final analysis.
+    fn handle_txn_ok(&mut self, node: &str, number: usize, requested: &[ListOp], steps: &[ListOp]) {
         // The reply must repeat the requested steps. The parser drops steps with a non-integer key,
         // so once a reply has had such a key, `steps` may be incomplete and is not compared.
-        if !self.has_other_keys && !are_same_steps(&requested, steps) {
+        if !self.has_other_keys && !are_same_steps(requested, steps) {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
-                format_steps(&requested),
+                format_steps(requested),
                 format_steps(steps)
             ));
         }
@@ -232,12 +204,6 @@ impl Lists {
         self.check_reply(node, number, checked_steps);
 
         self.txns[number].steps = self.store_steps(number, steps);
-        // Transactions are numbered in start order, so the current count marks this one's end:
-        // every transaction from that number on begins later.
-        self.txns[number].outcome = ListTxnState::Done {
-            node: node.to_owned(),
-            ended: self.txns.len(),
-        };
     }
 
     /// Adds the lists that transaction `number` read to the known versions, and returns its
@@ -257,9 +223,7 @@ impl Lists {
         stored
     }
 
-    fn handle_final_read(&mut self, node: &str, number: usize, steps: Vec<ListOp>) {
-        self.requested.remove(&number);
-        self.txns[number].outcome = ListTxnState::FinalRead;
+    fn handle_final_read(&mut self, node: &str, steps: Vec<ListOp>) {
         for step in steps {
             if let ListOp::Read(key, elements) = step {
                 self.final_reads.push(FinalList {
@@ -316,9 +280,9 @@ impl Describe<Reason> for Lists {
             StoredStep::Append(key, element) => ListOp::Append(key, element),
         });
         let steps = format_steps(&steps.collect::<Vec<_>>());
-        match &txn.outcome {
-            ListTxnState::Done { node, .. } => format!("{steps} at {node}"),
-            _ => format!("{steps}, which was not acknowledged"),
+        match txn.reply() {
+            Some(reply) => format!("{steps} at {}", reply.node),
+            None => format!("{steps}, which was not acknowledged"),
         }
     }
 }
@@ -329,10 +293,8 @@ const MAX_SHOWN: usize = 8;
 /// Formats a list, showing only the end of a long one.
 fn format_list(elements: &[i64]) -> String {
     let hidden = elements.len().saturating_sub(MAX_SHOWN);
-    let more = (hidden > 0).then(|| "..".to_owned());
-    let returned = elements[hidden..].iter().map(i64::to_string);
-    let parts: Vec<String> = more.into_iter().chain(returned).collect();
-    format!("[{}]", parts.join(", "))
+    let more = if hidden > 0 { ".., " } else { "" };
+    format!("[{more}{}]", join(&elements[hidden..], ", "))
 }
 
 /// Formats steps as Maelstrom does: `[["r",1,[2,3]],["append",2,5]]`.
@@ -343,7 +305,7 @@ fn format_steps(steps: &[ListOp]) -> String {
         ListOp::Other(key) => format!("[\"r\",{key},..]"),
         ListOp::OtherAppend(key) => format!("[\"append\",{key},..]"),
     });
-    format!("[{}]", steps.collect::<Vec<_>>().join(","))
+    format!("[{}]", join(steps, ","))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Datum, HistoryAnalysis};
+use super::{Datum, HistoryAnalysis, Txn};
 use crate::workloads::transactions::graph;
 use crate::workloads::transactions::models::{Cycle, Order};
 use crate::workloads::{AnomalyKind, Rule};
@@ -88,19 +88,16 @@ impl HistoryAnalysis<'_> {
         let mut found = Dependencies::default();
         for (reader, reads) in self.reads.iter().enumerate() {
             for (&key, &value) in reads {
-                let Some(value) = value else { continue };
-                let Some(writer) = self.version_writer(key, value) else {
-                    continue;
-                };
-                if writer == reader {
-                    continue;
-                }
-
-                let reason = Reason::Read { key, value };
-                found.write_read.entry((writer, reader)).or_insert(reason);
-                if let Some(&next) = self.writes[reader].get(&key) {
-                    let reason = Reason::Overwrote { key, value, next };
-                    found.write_write.entry((writer, reader)).or_insert(reason);
+                if let Some(value) = value
+                    && let Some(writer) = self.version_writer(key, value)
+                    && writer != reader
+                {
+                    let reason = Reason::Read { key, value };
+                    found.write_read.entry((writer, reader)).or_insert(reason);
+                    if let Some(&next) = self.writes[reader].get(&key) {
+                        let reason = Reason::Overwrote { key, value, next };
+                        found.write_write.entry((writer, reader)).or_insert(reason);
+                    }
                 }
             }
         }
@@ -135,7 +132,7 @@ impl HistoryAnalysis<'_> {
         reported: &mut BTreeSet<usize>,
     ) {
         let kind = AnomalyKind::Cycle(cycle_kind, Order::Any);
-        let successors = successors(self.txns.len(), edges.keys().copied());
+        let successors = graph::from_pairs(self.txns.len(), edges.keys().copied());
         for component in graph::components(&successors) {
             if component.iter().any(|number| reported.contains(number)) {
                 continue;
@@ -167,11 +164,10 @@ impl HistoryAnalysis<'_> {
 
         let on_cycles = self.txns_on_cycles(dependencies);
         for EarlyRead { number, key, value } in early_reads {
-            if !on_cycles.contains(&number) || reported.contains(&number) {
+            if !on_cycles.contains(&number) || !reported.insert(number) {
                 continue;
             }
 
-            reported.insert(number);
             let kind = AnomalyKind::Cycle(Cycle::CircularFlow, Order::Any);
             let text = format!(
                 "{}: T{number} read {value} from key {key} before it wrote that value",
@@ -192,8 +188,8 @@ impl HistoryAnalysis<'_> {
 
     /// The transactions that lie on a cycle of `dependencies` and rw edges.
     fn txns_on_cycles(&self, dependencies: &Edges) -> BTreeSet<usize> {
-        let overwriters = self.overwriters(|number| self.txns[number].is_acknowledged());
-        let mut successors = successors(self.txns.len(), dependencies.keys().copied());
+        let overwriters = self.overwriters(Txn::is_acknowledged);
+        let mut successors = graph::from_pairs(self.txns.len(), dependencies.keys().copied());
         for (reader, reads) in self.reads.iter().enumerate() {
             for (&key, &value) in reads {
                 let later = overwriters.get(&(key, value)).into_iter().flatten();
@@ -211,15 +207,6 @@ struct EarlyRead {
     number: usize,
     key: i64,
     value: Datum,
-}
-
-/// Lists the successors of each of `count` transactions.
-fn successors(count: usize, edges: impl Iterator<Item = (usize, usize)>) -> Vec<Vec<usize>> {
-    let mut successors = vec![Vec::new(); count];
-    for (from, to) in edges {
-        successors[from].push(to);
-    }
-    successors
 }
 
 /// Explains each edge of a cycle, as in "T0 wrote 1 to key 0, which T1 read; T1 wrote 1 to key 1,

@@ -4,24 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::workloads::AnomalyKind;
 
-use super::{HistoryAnalysis, RegisterOp, TxnState, Value, format_value};
-
-/// A key's value as a transaction's earlier steps have shown it.
-#[derive(Clone, Copy)]
-enum Known {
-    /// Its last write.
-    Written(Value),
-    /// Its first read, if it has not written the key.
-    Read(Value),
-}
-
-impl Known {
-    fn value(self) -> Value {
-        match self {
-            Known::Written(value) | Known::Read(value) => value,
-        }
-    }
-}
+use super::{HistoryAnalysis, RegisterOp, Value, format_value};
 
 /// A read step in a reply.
 #[derive(Clone, Copy)]
@@ -40,24 +23,25 @@ impl HistoryAnalysis<'_> {
                 continue;
             }
 
-            // What the transaction's steps so far have shown of each key.
-            let mut known: BTreeMap<i64, Known> = BTreeMap::new();
-            for step in &txn.steps {
-                match *step {
-                    RegisterOp::Write(key, value) => {
-                        known.insert(key, Known::Written(value));
+            // The step that determines each key's value so far: the transaction's last write to
+            // it, or else its first read.
+            let mut known: BTreeMap<i64, RegisterOp> = BTreeMap::new();
+            for &step in &txn.steps {
+                match step {
+                    RegisterOp::Write(key, _) => {
+                        known.insert(key, step);
                     }
                     RegisterOp::Read(key, value) => {
                         self.check_read(Read { reader, key, value }, known.get(&key).copied());
-                        known.entry(key).or_insert(Known::Read(value));
+                        known.entry(key).or_insert(step);
                     }
                 }
             }
         }
     }
 
-    /// Checks one read. `known` is what its transaction's earlier steps have shown of the key.
-    fn check_read(&mut self, read: Read, known: Option<Known>) {
+    /// Checks one read. `known` is the earlier step of its transaction that has shown the key's value.
+    fn check_read(&mut self, read: Read, known: Option<RegisterOp>) {
         if let Some(value) = read.value.filter(|it| !it.is_integer()) {
             self.problems.add_plainly_wrong(format!(
                 "{} read {value} from key {}, but clients write only 64-bit integers",
@@ -94,7 +78,7 @@ impl HistoryAnalysis<'_> {
         }
 
         let last_write = self.writes[writer].get(&key).copied();
-        let (kind, fate) = if let TxnState::Rejected(code) = self.txns[writer].outcome {
+        let (kind, fate) = if let Some(code) = self.txns[writer].rejection() {
             let fate = format!("wrote, although T{writer} failed with definite error {code} (G1a)");
             (AnomalyKind::AbortedRead, fate)
         } else if last_write != Some(value) {
@@ -111,27 +95,27 @@ impl HistoryAnalysis<'_> {
     }
 
     /// Reports a read that differs from what its own transaction wrote or read before.
-    fn report_changed_value(&mut self, Read { reader, key, value }: Read, known: Known) {
+    fn report_changed_value(&mut self, Read { reader, key, value }: Read, known: RegisterOp) {
         let txn = self.name_txn(reader);
         let (before, returned) = (format_value(known.value()), format_value(value));
         match known {
-            Known::Written(_) => self.problems.add_stricter(format!(
+            RegisterOp::Write(..) => self.problems.add_stricter(format!(
                 "{txn} wrote {before} to key {key} and then read {returned} from it"
             )),
-            Known::Read(_) if self.is_read_committed => self.problems.add_stricter(format!(
+            RegisterOp::Read(..) if self.is_read_committed => self.problems.add_stricter(format!(
                 "{txn} read key {key} twice with no write in between, but got {before} and then \
                  {returned}"
             )),
             // Under read uncommitted, we do not require two reads to agree.
-            Known::Read(_) => {}
+            RegisterOp::Read(..) => {}
         }
     }
 
     /// Reports an external read of a value that the reader only writes later.
     fn check_future_read(&mut self, Read { reader, key, value }: Read) {
-        let Some(value) = value else { return };
-        let writer = self.writers.get(&(key, value)).copied();
-        if writer == Some(reader) {
+        if let Some(value) = value
+            && self.writers.get(&(key, value)) == Some(&reader)
+        {
             self.problems.add_stricter(format!(
                 "{} read {value} from key {key}, which it wrote only later",
                 self.name_txn(reader)

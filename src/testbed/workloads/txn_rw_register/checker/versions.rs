@@ -46,18 +46,11 @@ impl HistoryAnalysis<'_> {
 
     /// Whether a chain of known predecessors leads from `value` back to `ancestor`.
     fn descends_from(&self, key: i64, value: Datum, ancestor: Datum) -> bool {
-        let mut current = value;
-        for _ in 0..MAX_CHAIN {
-            // The chain ends where the predecessor is unknown, or is the empty key.
-            let Some(before) = self.version_before(key, current).flatten() else {
-                return false;
-            };
-            if before == ancestor {
-                return true;
-            }
-            current = before;
-        }
-        false
+        // The chain ends where the predecessor is unknown, or is the empty key.
+        let predecessor = |&value: &Datum| self.version_before(key, value).flatten();
+        std::iter::successors(predecessor(&value), predecessor)
+            .take(MAX_CHAIN)
+            .any(|before| before == ancestor)
     }
 
     /// Reports torn reads, which see only part of another transaction. For example, T0 writes keys

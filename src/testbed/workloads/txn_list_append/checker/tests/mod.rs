@@ -5,7 +5,9 @@ mod random;
 use super::*;
 use crate::test_text::Text;
 use crate::workloads::Rule;
-use crate::workloads::transactions::tests::{assert_forbidden, find_problems, parse_steps, record};
+use crate::workloads::transactions::tests::{
+    assert_forbidden, find_problems, parse_steps, record, txn_at,
+};
 
 const NONE: [&str; 0] = [];
 
@@ -179,8 +181,9 @@ fn a_rejected_transaction_has_no_effect() {
 #[test]
 fn a_final_read_must_include_every_acknowledged_append() {
     let mut lists: Lists = record("strict-serializable", ":ax1; :ax2 ay1");
-    let number = lists.begin_txn(0, steps("rx ry"));
-    lists.handle_final_read("n2", number, steps("rx1 ry1"));
+    let mut read = txn_at(lists.begin_txn(0, steps("rx ry")), "n2", 20);
+    read.is_final = true;
+    lists.handle_ok(&read, steps("rx1 ry1"));
     let expected = "n2's final read of key 0 is missing 2, which T1 appended";
     lists.verdict().assert_breaks(Rule::Stricter, expected);
 }
@@ -189,7 +192,7 @@ fn a_final_read_must_include_every_acknowledged_append() {
 fn reports_a_reply_whose_steps_differ_from_the_request() {
     let mut lists = Lists::new(Consistency::STRICT_SERIALIZABLE);
     let number = lists.begin_txn(0, steps("rx ay1"));
-    lists.handle_txn_ok("n1", number, &steps("rx ay2"));
+    lists.handle_ok(&txn_at(number, "n1", 0), steps("rx ay2"));
     assert_eq!(
         lists.verdict().problems.select(&[Rule::Stricter]),
         [

@@ -95,7 +95,7 @@ fn run(count: usize, rng: Rng, bug_rate: f64, models: &str) -> (Lists, Vec<Simpl
             }
             _ => {
                 node.execute(&mut steps);
-                lists.handle_txn_ok("n1", number, &steps);
+                lists.handle_ok(&txn_at(number, "n1", 0), steps.clone());
                 all[number].steps = steps;
                 all[number].ended = Some(all.len());
             }
