@@ -184,7 +184,13 @@ pub trait Load: Debug {
 
     /// Writes a reply's fields to its history line, except for its type and a set's
     /// [values](Load::shown_values).
-    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>);
+    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
+        for (field, name) in self.profile().history_fields {
+            if let Some(value) = body.get(field) {
+                line.value(name, value);
+            }
+        }
+    }
 
     /// Abbreviates a body that is too long for the message log.
     fn shorten(&self, _body: &Json<'_>) -> Option<Json<'static>> {

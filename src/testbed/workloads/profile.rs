@@ -85,6 +85,8 @@ pub struct Repetition {
 pub struct Profile {
     /// The operation kinds in report order, each with its [reply fields](Profile::reply_fields).
     pub operations: &'static [(Kind, &'static [&'static str])],
+    /// The reply fields that the history records, each with its name there.
+    pub history_fields: &'static [(&'static str, &'static str)],
     /// Whether each node gets a `topology` message before the load.
     pub has_topology: bool,
     /// Whether a client continues after an unknown outcome. Otherwise Maelstrom closes it and opens
@@ -111,6 +113,7 @@ impl Profile {
     pub const fn new(operations: &'static [(Kind, &'static [&'static str])]) -> Profile {
         Profile {
             operations,
+            history_fields: &[],
             has_topology: false,
             has_reusable_clients: false,
             has_definite_errors: true,

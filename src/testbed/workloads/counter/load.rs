@@ -1,6 +1,6 @@
 //! `g-counter` and `pn-counter`: clients add to a sum and read it.
 
-use hubcast::json::{Json, Object};
+use hubcast::json::Json;
 
 use super::checker::Counter;
 use crate::support::rng::Rng;
@@ -61,6 +61,7 @@ fn add(delta: i64) -> Operation {
 impl Load for Sum {
     fn profile(&self) -> Profile {
         Profile {
+            history_fields: &[("value", "value")],
             has_definite_errors: false,
             has_final_marks: true,
             ..Profile::new(&[(Kind::Add, &[]), (Kind::Read, &["value"])])
@@ -116,12 +117,6 @@ impl Load for Sum {
     fn handle_rejection(&mut self, operation: &Operation, _code: i64) {
         if operation.kind == Kind::Add {
             self.checker.handle_rejection(operation.id);
-        }
-    }
-
-    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
-        if let Some(sum) = body.get("value") {
-            line.value("value", sum);
         }
     }
 

@@ -5,7 +5,7 @@
 //! a known outcome that echoes nothing, so it makes the run invalid. Unknown outcomes are ignored:
 //! timeouts, indefinite errors and malformed replies.
 
-use hubcast::json::{Json, Object};
+use hubcast::json::Json;
 
 use crate::support::rng::Rng;
 use crate::support::words::abridge;
@@ -48,6 +48,7 @@ impl Echo {
 impl Load for Echo {
     fn profile(&self) -> Profile {
         Profile {
+            history_fields: &[("echo", "echo")],
             has_final_phase: false,
             ..Profile::new(&[(Kind::Echo, &["echo"])])
         }
@@ -81,12 +82,6 @@ impl Load for Echo {
         );
         // In Maelstrom, an operation that fails keeps its own value.
         self.report(AnomalyKind::RejectedEcho, operation, sent, text);
-    }
-
-    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
-        if let Some(echo) = body.get("echo") {
-            line.value("echo", echo);
-        }
     }
 
     fn verdict(&self) -> Verdict {

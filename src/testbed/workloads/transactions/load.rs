@@ -3,7 +3,7 @@
 
 use std::fmt::Debug;
 
-use hubcast::json::{Json, Object};
+use hubcast::json::Json;
 
 use super::anomalies::contradict;
 use super::origins::Origins;
@@ -102,6 +102,7 @@ impl<C: Checker> Transactions<C> {
 impl<C: Checker> Load for Transactions<C> {
     fn profile(&self) -> Profile {
         Profile {
+            history_fields: &[("txn", "shown")],
             has_final_phase: false,
             has_reusable_clients: true,
             ..Profile::new(&[(Kind::Txn, &["txn"])])
@@ -163,12 +164,6 @@ impl<C: Checker> Load for Transactions<C> {
 
     fn handle_rejection(&mut self, operation: &Operation, code: i64) {
         self.checker.handle_rejection(operation.id as usize, code);
-    }
-
-    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
-        if let Some(steps) = body.get("txn") {
-            line.value("shown", steps);
-        }
     }
 
     fn shorten(&self, body: &Json<'_>) -> Option<Json<'static>> {

@@ -1,6 +1,6 @@
 //! The `unique-ids` load: clients ask for ids.
 
-use hubcast::json::{Json, Object};
+use hubcast::json::Json;
 
 use super::checker::Ids;
 use crate::support::rng::Rng;
@@ -14,6 +14,7 @@ pub struct UniqueIds {
 impl Load for UniqueIds {
     fn profile(&self) -> Profile {
         Profile {
+            history_fields: &[("id", "id")],
             has_final_phase: false,
             has_reusable_clients: true,
             ..Profile::new(&[(Kind::Generate, &["id"])])
@@ -36,12 +37,6 @@ impl Load for UniqueIds {
         self.checker
             .handle_id(operation.operation_id(), &operation.node, id);
         Ok(())
-    }
-
-    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
-        if let Some(id) = body.get("id") {
-            line.value("id", id);
-        }
     }
 
     fn verdict(&self) -> Verdict {

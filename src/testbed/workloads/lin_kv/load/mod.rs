@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use hubcast::json::{Json, Object};
+use hubcast::json::Json;
 use hubcast::message::ErrorCode;
 
 use super::checker::Registers;
@@ -145,6 +145,7 @@ impl LinKv {
 impl Load for LinKv {
     fn profile(&self) -> Profile {
         Profile {
+            history_fields: &[("value", "shown")],
             has_final_phase: false,
             has_reusable_clients: true,
             ..Profile::new(&[
@@ -230,12 +231,6 @@ impl Load for LinKv {
             self.checker.handle_missing_key(operation.id);
         }
         self.checker.handle_rejection(operation.id);
-    }
-
-    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
-        if let Some(value) = body.get("value") {
-            line.value("shown", value);
-        }
     }
 
     fn verdict(&self) -> Verdict {
