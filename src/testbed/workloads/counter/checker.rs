@@ -214,10 +214,8 @@ impl Counter {
 
 /// Reports final reads that do not show that the nodes converged: they differ, or there are none.
 fn check_convergence(reads: &[&FinalRead<i64>], problems: &mut Problems) {
-    for pair in reads.windows(2) {
-        if let [one, other] = pair
-            && one.returned != other.returned
-        {
+    for (one, other) in reads.iter().zip(reads.iter().skip(1)) {
+        if one.returned != other.returned {
             let text = format!(
                 "final reads differ: {} returned {}, {} returned {}",
                 one.node, one.returned, other.node, other.returned

@@ -100,14 +100,6 @@ pub enum Limit {
     Open,
 }
 
-impl std::fmt::Display for Limit {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(self.text())
-    }
-}
-
-impl std::error::Error for Limit {}
-
 impl Limit {
     /// Describes what the search would have needed in order to finish.
     pub fn text(self) -> &'static str {

@@ -382,12 +382,10 @@ fn unsign_zeros(value: &Json<'static>) -> Json<'static> {
         Json::Number(text) if text == "-0.0" => Json::Number("0.0".into()),
         Json::Array(elements) => Json::Array(elements.iter().map(unsign_zeros).collect()),
         Json::Object(members) => {
-            let members = members.iter();
-            Json::Object(
-                members
-                    .map(|(name, it)| (name.clone(), unsign_zeros(it)))
-                    .collect(),
-            )
+            let unsigned = members
+                .iter()
+                .map(|(name, it)| (name.clone(), unsign_zeros(it)));
+            Json::Object(unsigned.collect())
         }
         _ => value.clone(),
     }

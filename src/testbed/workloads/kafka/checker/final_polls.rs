@@ -33,6 +33,7 @@ struct Shortfall {
 }
 
 impl FinalPolls {
+    /// Records a final poll. The checker must also get it as an ordinary one.
     pub fn add(&mut self, node: &str, returned: &Entries) {
         let polls = self.returned.entry(node.to_owned()).or_default();
         for (&key, entries) in returned {
@@ -59,7 +60,7 @@ impl FinalPolls {
         sends.peek().is_some() && !sends.any(is_returned)
     }
 
-    /// Records that the final polls at `node` ended early.
+    /// Records that the final polls at `node` ended early: a client lost its keys when one failed.
     pub fn interrupt(&mut self, node: &str) {
         self.interrupted.insert(node.to_owned());
     }
@@ -70,7 +71,7 @@ impl FinalPolls {
     }
 
     /// Reports each node whose final polls lack a known message, or else ran out of time.
-    pub fn check(&self, keys: &[(&i64, &KeyLog)], problems: &mut Problems) {
+    pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
         for (node, returned) in &self.returned {
             // Its client stopped asking, so the node may have more than it returned.
             if self.interrupted.contains(node) {
@@ -104,7 +105,7 @@ impl FinalPolls {
 fn find_shortfall(
     node: &str,
     returned: &BTreeMap<i64, IntervalSet>,
-    keys: &[(&i64, &KeyLog)],
+    keys: &BTreeMap<i64, KeyLog>,
 ) -> Shortfall {
     let mut shortfall = Shortfall::default();
     for (key, log) in keys {

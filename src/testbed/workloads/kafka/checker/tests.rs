@@ -51,8 +51,8 @@ fn polls_that_return_everything_in_order_are_valid() {
     poll(&mut log, 120, "n1", 3, &[]);
     poll(&mut log, 130, "n2", 0, &THREE);
     for node in ["n1", "n2"] {
-        log.handle_final_poll(node, &key_1(&THREE[..1]));
-        log.handle_final_poll(node, &key_1(&THREE[1..]));
+        log.final_polls.add(node, &key_1(&THREE[..1]));
+        log.final_polls.add(node, &key_1(&THREE[1..]));
     }
     let verdict = log.verdict();
     verdict.assert_problems(&[]);
@@ -125,7 +125,7 @@ fn an_unpolled_message_is_lost_even_at_the_end_of_the_log() {
 fn a_message_that_the_polls_have_not_reached_fails_but_is_not_lost() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
-    log.handle_final_poll("n1", &key_1(&THREE[..2]));
+    log.final_polls.add("n1", &key_1(&THREE[..2]));
 
     let verdict = log.verdict();
     verdict.problems.select(&[Rule::Maelstrom])[0].assert_contains("out of time before offset 2");
@@ -173,8 +173,8 @@ fn the_same_message_may_appear_under_two_keys() {
 fn incomplete_final_polls_at_one_node_break_only_a_stricter_rule() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE);
-    log.handle_final_poll("n1", &key_1(&THREE));
-    log.handle_final_poll("n2", &key_1(&THREE[..2]));
+    log.final_polls.add("n1", &key_1(&THREE));
+    log.final_polls.add("n2", &key_1(&THREE[..2]));
     let missing = "n2 is missing 1 message that was acknowledged or seen: 12 of key 1";
     log.verdict().assert_breaks(Rule::Stricter, missing);
     assert_eq!(log.verdict().lost, []);
@@ -185,7 +185,7 @@ fn an_unacknowledged_message_is_not_required_until_polled() {
     let mut log = acknowledged(2);
     begin_send(&mut log, 1, 12);
     poll(&mut log, 90, "n1", 0, &THREE[..2]);
-    log.handle_final_poll("n1", &key_1(&THREE[..2]));
+    log.final_polls.add("n1", &key_1(&THREE[..2]));
     let verdict = log.verdict();
     verdict.assert_problems(&[]);
     assert_eq!(verdict.never_read, 1);
@@ -362,7 +362,7 @@ fn a_poll_must_not_return_a_rejected_message() {
     begin_send(&mut log, 1, 11);
     log.handle_rejection(1, 11, 11);
     poll(&mut log, 100, "n1", 0, &THREE[..1]);
-    log.handle_final_poll("n1", &key_1(&THREE[..1]));
+    log.final_polls.add("n1", &key_1(&THREE[..1]));
     log.verdict().assert_problems(&[]);
     poll(&mut log, 110, "n2", 0, &THREE[..2]);
     log.verdict().assert_problems(&[
@@ -412,8 +412,9 @@ fn list(log: &mut KafkaChecker, at: u64, node: &str, offset: Option<i64>) {
 /// Commits `offset` for key 1 at n1, starting at `at`.
 fn commit(log: &mut KafkaChecker, at: u64, offset: i64) {
     let offsets = Offsets::from([(1, offset)]);
-    log.begin_commit(&offsets);
-    log.handle_commit_ok(&Operation::new(Kind::CommitOffsets).at("n1", at), &offsets);
+    log.committed.begin_commit(&offsets);
+    log.committed
+        .handle_commit_ok(&Operation::new(Kind::CommitOffsets).at("n1", at), &offsets);
 }
 
 /// A history in which n1 acknowledged a commit of `offset` for key 1 at 20 ms.
@@ -428,7 +429,7 @@ fn committed_offsets_may_advance_and_other_nodes_may_lag() {
     let mut log = committed(5);
     list(&mut log, 30, "n2", None);
     list(&mut log, 40, "n1", Some(5));
-    log.begin_commit(&Offsets::from([(1, 7)]));
+    log.committed.begin_commit(&Offsets::from([(1, 7)]));
     list(&mut log, 50, "n2", Some(7));
     log.verdict().assert_problems(&[]);
 }
@@ -509,7 +510,7 @@ fn final_polls_without_any_message_of_a_peer_are_plainly_wrong() {
     for (returned, rule) in [(0, Rule::PlainlyWrong), (1, Rule::Stricter)] {
         let mut log = acknowledged(3);
         poll(&mut log, 100, "n1", 0, &THREE);
-        log.handle_final_poll("n2", &key_1(&THREE[..returned]));
+        log.final_polls.add("n2", &key_1(&THREE[..returned]));
         log.verdict().problems.select(&[rule])[0].assert_contains("n2 is missing");
     }
 }

@@ -92,6 +92,11 @@ impl KeyLog {
         &self.entries
     }
 
+    /// The highest occupied offset.
+    pub fn last_offset(&self) -> Option<i64> {
+        self.entries.keys().next_back().copied()
+    }
+
     /// The messages that every node must eventually return.
     pub fn required_messages(&self) -> impl Iterator<Item = i64> + '_ {
         self.messages
@@ -117,22 +122,19 @@ impl KeyLog {
         history.acknowledged.or(offsets.max())
     }
 
-    /// Records an acknowledged send. Returns `false` if no client sent the message.
+    /// Records an acknowledged send.
     pub fn handle_send_ok(
         &mut self,
         replied: Mark,
         key: i64,
         entry: Entry,
         problems: &mut Problems,
-    ) -> bool {
-        let Some(history) = self.messages.get_mut(&entry.message) else {
-            return false;
-        };
+    ) {
+        let history = self.messages.entry(entry.message).or_default();
         history.known.get_or_insert(replied);
         history.acknowledged = Some(entry.offset);
         let send = history.send;
         self.insert(send, key, entry, problems);
-        true
     }
 
     /// Records that a send failed with a definite error.
@@ -318,7 +320,7 @@ impl KeyLog {
 
     /// Counts the empty offsets from 0 up to the highest occupied one.
     pub fn count_gaps(&self) -> usize {
-        let Some((highest, _)) = self.entries.last_key_value() else {
+        let Some(highest) = self.last_offset() else {
             return 0;
         };
         let offsets = usize::try_from(highest.saturating_add(1)).unwrap_or(0);
