@@ -5,14 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-use super::in_scratch_dir;
 use super::lines::{addresses, field, int, send, text};
+use super::simulate_nodes;
 use crate::cli::run_options;
 use crate::explain::ExplainedRun;
-use crate::nodes::sans_io::{Node, SansIoHost};
+use crate::nodes::sans_io::Node;
 use crate::recording::reader::{Files, Party, Recorded};
-use crate::recording::writer::Recording;
-use crate::run::ProgressLine;
 use crate::test_text::Text;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -51,6 +49,15 @@ struct Beginner {
     held_back: Vec<u8>,
     /// The first read's client and `msg_id`, until it gets a reply.
     old_read: Option<(String, i64)>,
+}
+
+impl Beginner {
+    fn start(habit: Habit) -> Box<dyn Node> {
+        Box::new(Beginner {
+            habit,
+            ..Beginner::default()
+        })
+    }
 }
 
 impl Node for Beginner {
@@ -125,19 +132,11 @@ fn run_and_inspect(habit: Habit, workload: &str, inspect: fn(&Recorded<'_>)) -> 
     let options = run_options(&format!(
         "test -w {workload} --bin node --node-count 1 --time-limit 20"
     ));
-    let mut host = SansIoHost::new(1, move || {
-        Box::new(Beginner {
-            habit,
-            ..Beginner::default()
-        })
-    });
-
-    in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let ended = crate::run::run(&options, &mut host, recording, ProgressLine::Hidden);
+    let start = move || Beginner::start(habit);
+    simulate_nodes(&options, start, |ended, dir| {
         inspect(&Files::read(dir).unwrap().parse());
 
-        let (result, _) = ended.map_err(|failure| failure.text)?;
+        let result = ended.map_err(|failure| failure.text)?;
         if result.passes() {
             return Ok(());
         }
@@ -234,19 +233,9 @@ fn each_client_counts_from_1() {
         "test -w broadcast --bin node --node-count 3 --time-limit 4 --rate 10 \
          --nemesis partition --nemesis-interval 1",
     );
-    let mut host = SansIoHost::new(3, || {
-        Box::new(Beginner {
-            habit: Habit::ChecksIds,
-            ..Beginner::default()
-        })
-    });
-
-    in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let (result, _) =
-            crate::run::run(&options, &mut host, recording, ProgressLine::Hidden).unwrap();
-        assert!(!result.counts.faults.is_empty());
-    });
+    let start = || Beginner::start(Habit::ChecksIds);
+    let result = simulate_nodes(&options, start, |ended, _| ended.unwrap());
+    assert!(!result.counts.faults.is_empty());
 }
 
 #[test]

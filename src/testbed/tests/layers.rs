@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use super::assert_in;
+
 /// A path from the crate root, such as `["run", "engine"]`.
 pub type Module = Vec<String>;
 
@@ -118,11 +120,7 @@ fn check_layers(directory: &str, root: &str) {
         layer.unwrap_or_else(|| panic!("{name} is missing from the table of {directory}"))
     };
     let imports = find_imports(&sources);
-    assert!(
-        imports.len() > 20,
-        "expected imports in over 20 modules, got {}",
-        imports.len()
-    );
+    assert_in(21.., imports.len(), "the number of modules with imports");
     for module in sources.keys().filter(|module| module.len() == 1) {
         let own = layer(&module[0]);
         for used in imports.get(module).into_iter().flatten() {

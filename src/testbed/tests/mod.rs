@@ -14,14 +14,18 @@ mod sentences;
 mod transcripts;
 mod workload_names;
 
+use std::fmt::Debug;
 use std::fs;
+use std::ops::RangeBounds;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use crate::nodes::sans_io::{Node, SansIoHost};
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::result::RunResult;
-use crate::run::{ProgressLine, run_virtual};
+use crate::run::{ProgressLine, run, run_virtual};
+use crate::support::failure::Failure;
 
 /// Calls `run` with a fresh temporary path, and deletes that directory afterwards.
 pub fn in_scratch_dir<T>(run: impl FnOnce(&Path) -> T) -> T {
@@ -41,6 +45,27 @@ pub fn simulate<T>(options: &Options, inspect: impl FnOnce(RunResult, &Path) -> 
         let (result, _) = run_virtual(options, recording, None, ProgressLine::Hidden).unwrap();
         inspect(result, dir)
     })
+}
+
+/// Like [`simulate`], but `start` creates each node, and the run may end in a failure.
+fn simulate_nodes<T>(
+    options: &Options,
+    start: impl Fn() -> Box<dyn Node> + 'static,
+    inspect: impl FnOnce(Result<RunResult, Failure>, &Path) -> T,
+) -> T {
+    let mut nodes = SansIoHost::new(options.nodes.count, start);
+    in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        let ended = run(options, &mut nodes, recording, ProgressLine::Hidden);
+        inspect(ended.map(|(result, _)| result), dir)
+    })
+}
+
+/// Asserts that a measured `value` lies in `range`. `what` says what has been measured.
+#[track_caller]
+pub fn assert_in<T: Debug + PartialOrd>(range: impl RangeBounds<T> + Debug, value: T, what: &str) {
+    let is_in_range = range.contains(&value);
+    assert!(is_in_range, "{what} should be in {range:?}, got {value:?}");
 }
 
 fn words(line: &str) -> Vec<String> {

@@ -62,6 +62,7 @@ impl Processor {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::tests::assert_in;
 
     #[test]
     fn stalls_match_the_configuration_and_differ_per_node() {
@@ -80,20 +81,11 @@ mod tests {
         };
         let node_3 = stalls(3);
         let count = node_3.len();
-        assert!(
-            (900..1100).contains(&count),
-            "expected about 1000 stalls in 2000 s, got {count}"
-        );
+        assert_in(900..1100, count, "the number of stalls in 2000 s");
         let mean = node_3.iter().map(|(_, time)| *time).sum::<Duration>() / count as u32;
-        assert!(
-            (11..14).contains(&mean.as_millis()),
-            "expected a mean stall of about 12.5 ms, got {mean:?}"
-        );
+        assert_in(11..14, mean.as_millis(), "the mean stall in ms");
         let longest = node_3.iter().map(|(_, time)| time.as_millis()).max();
-        assert!(
-            matches!(longest, Some(23..25)),
-            "expected the longest stall to be just under 25 ms, got {longest:?}"
-        );
+        assert_in(23..25, longest.unwrap(), "the longest stall in ms");
         assert_ne!(node_3[0], stalls(4)[0]);
     }
 }

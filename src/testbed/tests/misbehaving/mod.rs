@@ -40,12 +40,10 @@ use std::time::Duration;
 use crate::cli::run_options;
 use crate::commands::challenges::tests::show_as_challenge;
 use crate::explain::ExplainedRun;
-use crate::nodes::sans_io::{Node, SansIoHost};
-use crate::recording::writer::Recording;
+use crate::nodes::sans_io::Node;
 use crate::run::options::{self, Options};
-use crate::run::{ProgressLine, run};
 use crate::support::failure::Failure;
-use crate::tests::{in_scratch_dir, words};
+use crate::tests::{simulate_nodes, words};
 use bug::{Bug, MIDDLE, MisbehavingNode, StatefulBug};
 use message::{Effect, Message};
 
@@ -126,11 +124,8 @@ fn run_nodes(
     options: &Options,
     start: impl Fn() -> Box<dyn Node> + 'static,
 ) -> Result<ExplainedRun, Failure> {
-    let mut nodes = SansIoHost::new(options.nodes.count, start);
-    let result = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir)?;
-        let (result, _) = run(options, &mut nodes, recording, ProgressLine::Hidden)?;
-        let result = ExplainedRun::new(result, dir);
+    let result = simulate_nodes(options, start, |ended, dir| {
+        let result = ExplainedRun::new(ended?, dir);
         replay::check_recording(options, &result, dir);
         agreement::check_headline(&result);
         Ok(result)

@@ -52,7 +52,7 @@ fn run(line: &str) -> ExplainedRun {
 }
 
 /// The screen without `--verbose`, with each sentence on one line.
-fn screen(run: &ExplainedRun) -> String {
+pub fn screen(run: &ExplainedRun) -> String {
     run.report(Layout {
         is_verbose: false,
         ..Layout::FILE

@@ -8,17 +8,14 @@ use crate::test_text::Text;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
+use super::claims::screen;
 use crate::explain::ExplainedRun;
-use crate::nodes::sans_io::{Node, SansIoHost};
-use crate::recording::writer::Recording;
-use crate::report::summary::Layout;
-use crate::run::ProgressLine;
-use crate::run::engine::Engine;
+use crate::nodes::sans_io::Node;
 use crate::run::options::{Job, Options};
 use crate::run::result::Validity;
 use crate::test_size::full_or_reduced;
 use crate::tests::lines::{addresses, field, list, send, text};
-use crate::tests::{in_scratch_dir, simulate, words};
+use crate::tests::{simulate, simulate_nodes, words};
 use crate::world::nemesis::{Kind, Shape};
 
 /// A broadcast node that sends each value to every other node once, and never retries.
@@ -65,13 +62,9 @@ fn run_built_in(options: &Options) -> ExplainedRun {
 
 /// Runs [`SendOnce`] in place of the program in `options`.
 fn run_send_once(options: &Options) -> ExplainedRun {
-    in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        let mut nodes = SansIoHost::new(options.nodes.count, || Box::new(SendOnce::default()));
-        let load = options.create_load();
-        let engine = Engine::new(options, load, &mut nodes, recording, ProgressLine::Hidden);
-        let (result, _) = engine.run().unwrap();
-        ExplainedRun::new(result, dir)
+    let start = || -> Box<dyn Node> { Box::new(SendOnce::default()) };
+    simulate_nodes(options, start, |ended, dir| {
+        ExplainedRun::new(ended.unwrap(), dir)
     })
 }
 
@@ -243,10 +236,7 @@ fn partition_count_in_the_verdict_matches_the_table() {
     let line = "--bin hubcast --node-count 5 --rate 5 --time-limit 60 --nemesis partition \
                 --nemesis-interval 2";
     let result = run_built_in(&parse(Job::Test, line));
-    let text = result.report(Layout {
-        is_verbose: false,
-        ..Layout::FILE
-    });
+    let text = screen(&result);
     let count = text
         .lines()
         .skip(1)

@@ -1,6 +1,7 @@
 pub use super::search::MAX_FLAGS;
 use super::search::{Action, Limit, SearchResult, Span, Value, search};
 use crate::support::rng::Rng;
+use crate::tests::assert_in;
 
 fn has_order(remaining: &[Span], value: Value) -> bool {
     if remaining.iter().all(|operation| operation.ended.is_none()) {
@@ -81,10 +82,9 @@ fn the_search_agrees_with_brute_force() {
         );
         linearizable_count += usize::from(expected);
     }
-    assert!(
-        (HISTORIES / 10..HISTORIES / 2).contains(&linearizable_count),
-        "both verdicts should be common, but {linearizable_count} of {HISTORIES} are linearizable"
-    );
+    // Both verdicts should be common.
+    let common = HISTORIES / 10..HISTORIES / 2;
+    assert_in(common, linearizable_count, "the linearizable histories");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 use super::*;
 use crate::test_text::Text;
+use crate::tests::assert_in;
 
 /// Sends `body` to a service and returns the reply as JSON.
 fn ask(services: &mut Services, service: &str, client: &str, body: &str) -> String {
@@ -180,10 +181,7 @@ fn infrequent_readers_can_go_backwards_as_in_maelstrom() {
         let mut read = || value(&ask(&mut services, "seq-kv", "n0", READ));
         regressions += u32::from(read() > read());
     }
-    assert!(
-        (50..100).contains(&regressions),
-        "expected the second read to be older for 50 to 99 of 200 seeds, got {regressions}"
-    );
+    assert_in(50..100, regressions, "the seeds with an older second read");
 }
 
 #[test]
@@ -208,10 +206,8 @@ fn a_stale_read_is_remembered_until_the_client_catches_up() {
         };
         assert_eq!(replies, [("n0", r#""x""#, &reply)]);
     }
-    assert!(
-        stale > 20 && fresh > 20,
-        "expected over 20 reads of each kind, got {stale} stale and {fresh} fresh"
-    );
+    assert_in(21.., stale, "the number of stale reads");
+    assert_in(21.., fresh, "the number of fresh reads");
 }
 
 #[test]
@@ -238,10 +234,7 @@ fn seq_kv_may_apply_a_no_op_write_to_an_old_state() {
         value(&ask(&mut services, "seq-kv", "n2", READ))
     });
     let two = outcomes.filter(|shown| *shown == 2).count();
-    assert!(
-        (20..100).contains(&two),
-        "expected many but not all of 100 reads to return 2, got {two}"
-    );
+    assert_in(20..100, two, "the number of reads that return 2");
 }
 
 #[test]
@@ -262,10 +255,7 @@ fn lww_kv_may_lose_writes_but_converges() {
         );
         lost += u32::from(reads[29] != 3);
     }
-    assert!(
-        (5..60).contains(&lost),
-        "expected 5 to 59 of 100 runs to lose the last write, got {lost}"
-    );
+    assert_in(5..60, lost, "the number of runs that lose the last write");
 }
 
 #[test]

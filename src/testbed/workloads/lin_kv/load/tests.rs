@@ -1,4 +1,5 @@
 use super::*;
+use crate::tests::assert_in;
 use crate::workloads::tests::json;
 
 fn next_operations(load: &mut LinKv, clients: &[usize]) -> Vec<(Kind, i64)> {
@@ -24,10 +25,7 @@ fn only_the_first_half_of_the_first_group_reads() {
             900,
             "client {client} should only write and cas"
         );
-        assert!(
-            (250..350).contains(&writes),
-            "a third of the requests of client {client} should be writes, got {writes}"
-        );
+        assert_in(250..350, writes, &format!("client {client}'s writes"));
     }
 }
 
