@@ -19,6 +19,8 @@ pub enum Bug {
     ReceivesAny(Change),
     /// Alters outgoing messages of these types.
     Sends(&'static [&'static str], Change),
+    /// In outgoing messages of these types, sets a body field to this JSON.
+    Sets(&'static [&'static str], &'static str, &'static str),
     /// The change depends on earlier messages. The function returns the initial state.
     Stateful(fn() -> Box<dyn StatefulBug>),
     /// This program runs instead of hubcast.
@@ -115,6 +117,9 @@ impl MisbehavingNode {
         let message = Message::new(line, &json, age, self.received);
         match (self.bug, &mut self.state) {
             (Bug::Sends(kinds, change), _) if kinds.contains(&message.kind) => change(&message),
+            (Bug::Sets(kinds, field, value), _) if kinds.contains(&message.kind) => {
+                message.deliver_with(field, Json::parse(value.as_bytes()).unwrap())
+            }
             (_, Some(state)) => state.send(&message),
             _ => message.deliver(),
         }

@@ -2,7 +2,7 @@
 
 use hubcast::json::Json;
 
-use super::Bug::{Receives, Sends};
+use super::Bug::{Receives, Sends, Sets};
 use super::{ALL, Case, Effect, Message, check, check_slow, maelstrom, strict};
 
 const KAFKA: &str = "workload kafka";
@@ -69,20 +69,17 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "lists an unsigned -1 as committed",
-        bug: Sends(&["list_committed_offsets_ok"], |reply| {
-            reply.deliver_with(
-                "offsets",
-                Json::Object(vec![("9".into(), unsigned_minus_one())]),
-            )
-        }),
+        bug: Sets(
+            &["list_committed_offsets_ok"],
+            "offsets",
+            r#"{"9":18446744073709551615}"#,
+        ),
         runs: &[maelstrom(ALL, "test -w kafka")
             .passes_with(&["offset 18446744073709551615", "!rejects"])],
     },
     Case {
         behaviour: "adds an unsigned -1 to a reply that has no offset",
-        bug: Sends(&["commit_offsets_ok"], |reply| {
-            reply.deliver_with("offset", unsigned_minus_one())
-        }),
+        bug: Sets(&["commit_offsets_ok"], "offset", "18446744073709551615"),
         runs: &[strict(ALL, KAFKA).fails_with(&["unexpected field offset", "!not checked"])],
     },
     Case {
@@ -145,16 +142,14 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has null for all logs",
-        bug: Sends(&["poll_ok"], |reply| reply.deliver_with("msgs", Json::Null)),
+        bug: Sets(&["poll_ok"], "msgs", "null"),
         runs: &[maelstrom(ALL, KAFKA)
             .fails_with(&["problem: no poll succeeded, of "])
             .slow()],
     },
     Case {
         behaviour: "loses committed offsets",
-        bug: Sends(&["list_committed_offsets_ok"], |reply| {
-            reply.deliver_with("offsets", Json::Object(Vec::new()))
-        }),
+        bug: Sets(&["list_committed_offsets_ok"], "offsets", "{}"),
         runs: &[
             strict("n1", KAFKA)
                 .fails_with(&[" but had already acknowledged or listed offset "])

@@ -1,6 +1,7 @@
 //! A node's messages, and how a bug can alter them.
 
 use std::borrow::Cow;
+use std::fmt::Display;
 use std::time::Duration;
 
 use hubcast::json::Json;
@@ -105,8 +106,8 @@ impl<'a> Message<'a> {
         Effect::Deliver([start.as_bytes(), &self.line[1..]].concat())
     }
 
-    /// Replies with an error, without passing the request to the node.
-    pub fn reject(&self, code: i64) -> Effect {
+    /// Replies with an error, without passing the request to the node. `code` is shown as JSON.
+    pub fn reject(&self, code: impl Display) -> Effect {
         let ([client, node], id) = (addresses(self.json), self.int("msg_id"));
         let fields = format!(r#""type":"error","in_reply_to":{id},"code":{code},"text":"no""#);
         let mut reply = Vec::new();

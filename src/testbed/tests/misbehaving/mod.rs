@@ -81,25 +81,21 @@ enum Verdict {
 }
 use Verdict::{Fail, Pass};
 
-/// A [`Run`] that has no expected result yet.
-struct Setup {
-    is_strict: bool,
-    node: &'static str,
-    command: &'static str,
-}
-
-/// A run under Maelstrom's rules, in which `node` misbehaves.
-const fn maelstrom(node: &'static str, command: &'static str) -> Setup {
-    Setup {
+/// A run under Maelstrom's rules, in which `node` misbehaves. It has no patterns yet.
+const fn maelstrom(node: &'static str, command: &'static str) -> Run {
+    Run {
         is_strict: false,
+        verdict: Pass,
         node,
         command,
+        patterns: &[],
+        is_slow: false,
     }
 }
 
 /// The same under the testbed's stricter rules.
-const fn strict(node: &'static str, command: &'static str) -> Setup {
-    Setup {
+const fn strict(node: &'static str, command: &'static str) -> Run {
+    Run {
         is_strict: true,
         ..maelstrom(node, command)
     }
@@ -164,20 +160,13 @@ fn check_runs(cases: &'static [Case], is_selected: fn(&Run) -> bool) {
     assert!(failures.is_empty(), "expected, but not seen: {failures:#?}");
 }
 
-impl Setup {
+impl Run {
     const fn passes(self) -> Run {
         self.passes_with(&["PASS: "])
     }
 
     const fn passes_with(self, patterns: &'static [&'static str]) -> Run {
-        Run {
-            is_strict: self.is_strict,
-            verdict: Pass,
-            node: self.node,
-            command: self.command,
-            patterns,
-            is_slow: false,
-        }
+        Run { patterns, ..self }
     }
 
     const fn fails_with(self, patterns: &'static [&'static str]) -> Run {
@@ -186,9 +175,7 @@ impl Setup {
             ..self.passes_with(patterns)
         }
     }
-}
 
-impl Run {
     /// Leaves this run to [`check_slow`], which its module must call in a long test.
     const fn slow(self) -> Run {
         Run {

@@ -50,16 +50,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "sends an error's code as a string",
-        bug: Receives(&["echo"], |request| {
-            let Effect::Write(line) = request.reject(1234) else {
-                unreachable!("a rejection is a line");
-            };
-            Effect::Write(
-                String::from_utf8_lossy(&line)
-                    .replace("1234", r#""11""#)
-                    .into(),
-            )
-        }),
+        bug: Receives(&["echo"], |request| request.reject(r#""11""#)),
         runs: &[strict("n1", "workload echo").fails_with(&[r#"no integer code: *"code":"11""#])],
     },
     Case {

@@ -2,15 +2,13 @@
 
 use hubcast::json::Json;
 
-use super::Bug::{Sends, Stateful};
+use super::Bug::{Sends, Sets, Stateful};
 use super::{ALL, Case, Message, StatefulBug, check, maelstrom, strict};
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "has null for in_reply_to in its read_ok",
-        bug: Sends(&["read_ok"], |reply| {
-            reply.deliver_with("in_reply_to", Json::Null)
-        }),
+        bug: Sets(&["read_ok"], "in_reply_to", "null"),
         runs: &[
             maelstrom("n1", "workload broadcast --nemesis partition").passes_with(&[
                 "n1 sent c1 *, which has no in_reply_to, so the client cannot match it to a \
@@ -20,9 +18,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has null for in_reply_to in all replies",
-        bug: Sends(&["read_ok", "broadcast_ok"], |reply| {
-            reply.deliver_with("in_reply_to", Json::Null)
-        }),
+        bug: Sets(&["read_ok", "broadcast_ok"], "in_reply_to", "null"),
         runs: &[maelstrom(ALL, "partition").fails_with(&[
             "problem: no broadcast succeeded, of *, which has no in_reply_to, so the client cannot \
              match it",
@@ -46,24 +42,22 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has a msg_id that is not an integer",
-        bug: Sends(&["broadcast_ok"], |reply| {
-            reply.deliver_with("msg_id", Json::String("1".into()))
-        }),
+        bug: Sets(&["broadcast_ok"], "msg_id", r#""1""#),
         runs: &[maelstrom(ALL, "efficient")
             .fails_with(&[r#" sent a broadcast_ok whose msg_id, "1", is not an integer"#])],
     },
     Case {
         behaviour: "has a msg_id above 2^63",
-        bug: Sends(&["broadcast_ok", "topology_ok"], |reply| {
-            reply.deliver_with("msg_id", Json::Number("13021272457183853949".into()))
-        }),
+        bug: Sets(
+            &["broadcast_ok", "topology_ok"],
+            "msg_id",
+            "13021272457183853949",
+        ),
         runs: &[maelstrom(ALL, "efficient").passes()],
     },
     Case {
         behaviour: "answers a broadcast with another type",
-        bug: Sends(&["broadcast_ok"], |reply| {
-            reply.deliver_with("type", Json::String("fine".into()))
-        }),
+        bug: Sets(&["broadcast_ok"], "type", r#""fine""#),
         runs: &[strict("n1", "partition").fails_with(&["where broadcast_ok was expected"])],
     },
     Case {
@@ -76,9 +70,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "answers a read with a number instead of a list",
-        bug: Sends(&["read_ok"], |reply| {
-            reply.deliver_with("messages", Json::Int(1))
-        }),
+        bug: Sets(&["read_ok"], "messages", "1"),
         runs: &[
             strict("n1", "partition").fails_with(&["replied to a read without a messages list"]),
             maelstrom(ALL, "efficient").fails_with(&["problem: no read succeeded, of "]),
@@ -99,9 +91,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "leaves the message in each broadcast_ok",
-        bug: Sends(&["broadcast_ok"], |reply| {
-            reply.deliver_with("message", Json::Int(1))
-        }),
+        bug: Sets(&["broadcast_ok"], "message", "1"),
         runs: &[maelstrom(ALL, "efficient").fails_with(&[
             "problem: no broadcast succeeded, of ",
             " sent a broadcast_ok with the unexpected field message (disallowed-key)",
@@ -117,9 +107,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has an additional field in its init_ok",
-        bug: Sends(&["init_ok"], |reply| {
-            reply.deliver_with("version", Json::Int(1))
-        }),
+        bug: Sets(&["init_ok"], "version", "1"),
         runs: &[maelstrom(ALL, "efficient").passes()],
     },
     Case {
@@ -130,9 +118,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has an additional field in its topology_ok",
-        bug: Sends(&["topology_ok"], |reply| {
-            reply.deliver_with("version", Json::Int(1))
-        }),
+        bug: Sets(&["topology_ok"], "version", "1"),
         runs: &[maelstrom("n1", "efficient")
             .fails_with(&["n1 sent a topology_ok with the unexpected field version"])],
     },

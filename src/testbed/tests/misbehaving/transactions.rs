@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hubcast::json::Json;
 
-use super::Bug::{Sends, Stateful};
+use super::Bug::{Sends, Sets, Stateful};
 use super::{ALL, Case, Effect, Message, StatefulBug, check, check_slow, maelstrom, strict};
 
 /// A run with enough transactions for some to write to a key twice.
@@ -93,9 +93,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "replies with nothing but a write of a string",
-        bug: Sends(&["txn_ok"], |reply| {
-            reply.deliver_with("txn", Json::parse(br#"[["w",1,"x"]]"#).unwrap())
-        }),
+        bug: Sets(&["txn_ok"], "txn", r#"[["w",1,"x"]]"#),
         runs: &[maelstrom(ALL, "workload txn-rw-register").fails_with(&["empty-transaction-graph"])],
     },
     Case {
