@@ -1,6 +1,6 @@
 //! Test helpers that build operations, run a load without the engine, and check its verdict.
 
-use hubcast::json::{Json, Object};
+use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::*;
@@ -19,14 +19,13 @@ impl Mark {
     }
 }
 
-/// Encodes a JSON body with the given type and fields.
-pub fn encode_body(kind: &'static str, fields: impl FnOnce(&mut Object<'_>)) -> Vec<u8> {
-    let mut out = Vec::new();
-    hubcast::json::object(&mut out, |body| {
-        body.word("type", kind);
-        fields(body);
-    });
-    out
+/// Builds a body with the given type and fields.
+pub fn build_body(kind: &'static str, fields: &[(&'static str, Json<'static>)]) -> Json<'static> {
+    let kind = ("type".into(), Json::String(kind.into()));
+    let fields = fields
+        .iter()
+        .map(|(name, value)| ((*name).into(), value.clone()));
+    Json::Object([kind].into_iter().chain(fields).collect())
 }
 
 impl OperationId {
@@ -79,7 +78,7 @@ pub fn json(text: &str) -> Json<'static> {
 /// node's index and a request body to the response.
 pub fn problems(
     load: &mut dyn Load,
-    mut reply: impl FnMut(usize, &Json<'_>) -> Vec<u8>,
+    mut reply: impl FnMut(usize, &Json<'_>) -> Json<'static>,
 ) -> Vec<String> {
     const CLIENTS: usize = 3;
     let mut rng = Rng::new(1, "clients");
@@ -105,18 +104,11 @@ pub fn problems(
             ..operation
         };
         load.handle_begin(&operation);
-        let mut send = |kind: &'static str, sent: &Operation| {
-            let request = encode_body(kind, |body| {
-                for (name, value) in &sent.fields {
-                    body.value(name, value);
-                }
-            });
-            reply(client, &Json::parse(&request).unwrap())
-        };
-        let reply = send(operation.kind.name(), &operation);
-        let reply = Json::parse(&reply).unwrap();
+        let mut send =
+            |sent: &Operation| reply(client, &build_body(sent.kind.name(), &sent.fields));
+        let reply = send(&operation);
         if let Some(follow_up) = load.next_request(&operation, &reply) {
-            send(follow_up.kind.name(), &follow_up);
+            send(&follow_up);
         }
         load.handle_ok(&operation, &reply).unwrap();
     };

@@ -133,7 +133,7 @@ impl Load for Sum {
 mod tests {
     use super::*;
     use crate::test_text::Text;
-    use crate::workloads::tests::{encode_body, problems};
+    use crate::workloads::tests::{build_body, problems};
 
     /// Runs against nodes that share one sum. `times_applied` says how many times the nth addition is
     /// applied, and `view` maps the real sum to the one that node 1 returns.
@@ -146,11 +146,11 @@ mod tests {
         problems(&mut Sum::new(deltas), |node, request| {
             let Some(delta) = request.get("delta").and_then(Json::as_int) else {
                 let returned = if node == 1 { view(sum) } else { sum };
-                return encode_body("read_ok", |body| body.int("value", returned));
+                return build_body("read_ok", &[("value", Json::Int(returned))]);
             };
             added += 1;
             sum += delta * times_applied(added);
-            encode_body("add_ok", |_| ())
+            build_body("add_ok", &[])
         })
     }
 

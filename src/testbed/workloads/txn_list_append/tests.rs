@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::checker::{ListOp, Lists};
-use crate::workloads::tests::{encode_body, json, problems};
+use crate::workloads::tests::{build_body, json, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
 use crate::workloads::{KeyDistribution, Load, Rule};
@@ -39,7 +39,7 @@ fn run(view: impl Fn(&State, &State) -> State) -> Vec<String> {
                 panic!("requests should have only integers")
             }
         }));
-        encode_body("txn_ok", |body| body.value("txn", &done))
+        build_body("txn_ok", &[("txn", done)])
     })
 }
 

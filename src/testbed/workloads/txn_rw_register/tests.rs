@@ -6,7 +6,7 @@ use hubcast::json::Json;
 
 use super::checker::{Datum, RegisterOp, Registers};
 use crate::support::rng::Rng;
-use crate::workloads::tests::{encode_body, json, problems};
+use crate::workloads::tests::{build_body, json, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
 use crate::workloads::{KeyDistribution, Load, Rule};
@@ -49,7 +49,7 @@ fn run(
                 }
             }
         }
-        encode_body("txn_ok", |body| body.value("txn", &encode_steps(&steps)))
+        build_body("txn_ok", &[("txn", encode_steps(&steps))])
     })
 }
 
