@@ -106,7 +106,7 @@ impl<'a> Message<'a> {
         Effect::Deliver([start.as_bytes(), &self.line[1..]].concat())
     }
 
-    /// Replies with an error, without passing the request to the node. `code` is shown as JSON.
+    /// Replies with an error, without passing the request to the node. `code` may be any JSON.
     pub fn reject(&self, code: impl Display) -> Effect {
         let ([client, node], id) = (addresses(self.json), self.int("msg_id"));
         let fields = format!(r#""type":"error","in_reply_to":{id},"code":{code},"text":"no""#);

@@ -91,13 +91,10 @@ impl Analysis<'_> {
             };
             // `last` is the element before this one in the longest list or, for an unseen append,
             // that list's last element. It is `None` if there is no such element.
-            let (is_seen, last) = match predecessors.get(&(key, element)) {
-                Some(&before) => (true, before),
-                None => (
-                    false,
-                    self.history.versions.last(self.longest.get(&key).copied()),
-                ),
-            };
+            let predecessor = predecessors.get(&(key, element)).copied();
+            let is_seen = predecessor.is_some();
+            let newest = || self.history.versions.last(self.longest.get(&key).copied());
+            let last = predecessor.unwrap_or_else(newest);
 
             // The writer came after the transaction that appended `last`.
             if let Some(last) = last

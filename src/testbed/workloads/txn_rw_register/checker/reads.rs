@@ -40,7 +40,7 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// Checks one read. `known` is the earlier step of its transaction that has shown the key's value.
+    /// Checks one read. `known` is the transaction's earlier step that determines the key's value.
     fn check_read(&mut self, read: Read, known: Option<RegisterOp>) {
         if let Some(value) = read.value.filter(|it| !it.is_integer()) {
             self.problems.add_plainly_wrong(format!(

@@ -14,8 +14,8 @@ use crate::workloads::{
 pub struct KeyLog {
     /// The history of each message that a client has sent.
     messages: BTreeMap<i64, Message>,
-    /// The messages at each offset. With a correct node, there is only one.
-    entries: BTreeMap<i64, Vec<i64>>,
+    /// The message at each offset. If several share an offset, only the first has a place here.
+    entries: BTreeMap<i64, i64>,
     /// The highest offset that any poll returned.
     highest_polled: Option<i64>,
     /// Whether a poll returned this key with no entries.
@@ -87,8 +87,8 @@ pub struct Entry {
 }
 
 impl KeyLog {
-    /// The messages at each occupied offset.
-    pub fn entries(&self) -> &BTreeMap<i64, Vec<i64>> {
+    /// The message at each occupied offset.
+    pub fn entries(&self) -> &BTreeMap<i64, i64> {
         &self.entries
     }
 
@@ -222,10 +222,8 @@ impl KeyLog {
         history.placements.push(Placement { offset, reporter });
 
         // Inconsistent offsets: an offset must hold only one message.
-        let occupants = self.entries.entry(offset).or_default();
-        let first_occupant = occupants.first().copied();
-        occupants.push(message);
-        if let Some(other) = first_occupant {
+        let other = *self.entries.entry(offset).or_insert(message);
+        if other != message {
             problems.add_contradiction(self.explain_shared_offset(reporter, key, entry, other));
         }
     }
@@ -302,13 +300,12 @@ impl KeyLog {
     pub fn measure_latencies(&self, verdict: &mut Verdict) {
         let mut ends = self.ends.iter().peekable();
         let mut last_miss: Option<Mark> = None;
-        for (offset, messages) in &self.entries {
+        for (offset, &message) in &self.entries {
             // A poll that stopped short of an offset missed all higher ones too.
             while let Some((_, &begun)) = ends.next_if(|&(end, _)| end <= offset) {
                 last_miss = last_miss.max(Some(begun));
             }
 
-            let message = messages[0];
             if let Some(history) = self.messages.get(&message)
                 && history.is_polled
                 && let Some(known) = history.known
