@@ -32,6 +32,11 @@ impl ExplainedRun {
         checks.collect()
     }
 
+    pub(super) fn has_missed_message_limit(&self) -> bool {
+        let checks = self.missed_checks();
+        checks.iter().any(|it| it.metric == Metric::Messages)
+    }
+
     /// The checks that a high latency is explained for: the median's, and a maximum's if that alone
     /// misses some challenge.
     fn find_missed_latencies(&self) -> Vec<Check> {
@@ -75,8 +80,7 @@ impl ExplainedRun {
     /// Sets the [`missed_limits`](Self::missed_limits): one paragraph for too many messages and one
     /// for each high latency, as far as they apply.
     pub(super) fn explain_limits(&mut self, values: &Values<'_>) {
-        let checks = self.missed_checks();
-        let has_too_many = checks.iter().any(|it| it.metric == Metric::Messages);
+        let has_too_many = self.has_missed_message_limit();
         let breakdown = self.breakdown.as_ref().filter(|_| has_too_many);
         let mut paragraphs = Vec::from_iter(breakdown.map(ToString::to_string));
 

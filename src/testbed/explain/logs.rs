@@ -64,10 +64,8 @@ impl ExplainedRun {
     pub(super) fn find_messages_before_crashes(&mut self, run: &Recorded<'_>) {
         let nodes = run.nodes.iter().zip(&self.counts.diagnoses).enumerate();
         let quotes = nodes.filter_map(|(node, (name, diagnosis))| {
-            Some((
-                name.clone(),
-                quote_message_before_crash(run, node, diagnosis)?,
-            ))
+            let quote = quote_message_before_crash(run, node, diagnosis)?;
+            Some((name.clone(), quote))
         });
         self.messages_before_crashes = quotes.collect();
     }

@@ -17,8 +17,6 @@ pub(super) struct State {
     pub has_settings: bool,
     /// The workloads that support all requests so far.
     pub workloads: Vec<Name>,
-    /// Whether there has been an `end` step.
-    pub is_over: bool,
 }
 
 impl State {
@@ -46,7 +44,6 @@ impl State {
             Action::Heal | Action::HealNode(_) | Action::HealLink(..) => {
                 self.heal(action, nodes)?
             }
-            Action::End => self.is_over = true,
             Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => {
                 action.change_cuts(nodes, &mut self.cut)
             }
@@ -58,7 +55,8 @@ impl State {
             | Action::Committed(_)
             | Action::Txn(..)
             | Action::Intercept(_)
-            | Action::Say(_) => {}
+            | Action::Say(_)
+            | Action::End => {}
         }
         Ok(())
     }

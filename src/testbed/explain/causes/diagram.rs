@@ -12,6 +12,9 @@ use crate::world::network::Timing;
 /// The width of a lane, in columns.
 pub const LANE: usize = 5;
 
+/// How many lanes fit next to the text in 80 columns.
+pub const MAX_LANES: usize = 9;
+
 /// The width of the timestamp to the left of the lanes, in columns.
 pub(super) const CLOCK: usize = 11;
 

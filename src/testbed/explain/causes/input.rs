@@ -9,7 +9,7 @@ use super::Explanation;
 use super::timeline::{Exchanges, Focus, Timeline};
 use crate::nodes::intake::StoppedReader;
 use crate::recording::flood::{Flood, Pattern};
-use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, content};
+use crate::recording::reader::{Message, Operation, Party, Recorded, content};
 use crate::support::words::{plural, seconds};
 use crate::workloads::FindingKind;
 
@@ -44,14 +44,6 @@ pub fn explain(run: &Recorded<'_>) -> Vec<Explanation> {
     found
 }
 
-/// The operations whose clients gave up waiting.
-fn timeouts<'a>(run: &'a Recorded<'a>) -> impl Iterator<Item = &'a Operation<'a>> {
-    run.operations
-        .iter()
-        .filter(|each| each.outcome != Completion::Ok && each.ended.is_some())
-        .filter(|each| matches!(run.find_exchange(each), Some((_, None))))
-}
-
 /// Explains a node that stopped reading its stdin: "n0 stopped reading stdin at 0.100 s, after it
 /// sent gossip to n1; n1's reply is unread." Returns `None` if the node may only be slow, or if no
 /// request to the node timed out after `stop.read_until`, when the last line that it read arrived.
@@ -60,7 +52,7 @@ fn explain_stop(exchanges: &Exchanges<'_>, stop: &StoppedReader) -> Option<Expla
     if may_be_slow(run, stop) {
         return None;
     }
-    let timeout = timeouts(run).find(|each| {
+    let timeout = run.timeouts().find(|each| {
         each.node == Some(stop.node) && each.ended.is_some_and(|end| end.time >= stop.read_until)
     })?;
 
@@ -154,7 +146,7 @@ fn explain_flood(exchanges: &Exchanges<'_>, flood: &Flood) -> Option<Explanation
         each.ended
             .is_some_and(|end| flood.may_delay(&(each.begun.time..end.time)))
     };
-    let delayed = timeouts(run).filter(is_delayed).count();
+    let delayed = run.timeouts().filter(is_delayed).count();
     let summary = summarize_flood(flood, delayed)?;
 
     let first = run.messages.iter().position(|it| it.id == flood.first)?;

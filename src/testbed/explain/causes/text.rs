@@ -6,19 +6,15 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::Explanation;
-use super::LaneMark;
 use super::availability::ITEM as ERRORS;
-use super::diagram::{self, Sentence};
+use super::diagram::{self, MAX_LANES, Sentence};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
 use super::unanswered::Reason;
+use super::{Explanation, LaneMark};
 use crate::nodes::diagnosis::{is_fatal, select_evidence};
 use crate::recording::reader::{Completion, LogLine, Operation, Party, Recorded};
 use crate::support::terminal::{self, Style};
 use crate::support::words::{abridge, duration, list, plural, seconds, shorten_to};
-
-/// The maximum number of lanes in a diagram.
-const MAX_LANES: usize = 9;
 
 /// The maximum number of log lines per node. If more mention the item, the word is too common, so
 /// only the first few near the item's events are shown.
@@ -262,12 +258,8 @@ impl Recorded<'_> {
             return String::new();
         };
 
-        let name = &self.nodes[node];
-        format!(
-            " At {}, {name} {}",
-            seconds(line.at),
-            quote_error(&line.text)
-        )
+        let (name, at) = (&self.nodes[node], seconds(line.at));
+        format!(" At {at}, {name} {}", quote_error(&line.text))
     }
 
     /// Whether stalls can have any bearing on what is explained.

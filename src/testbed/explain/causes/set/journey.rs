@@ -43,7 +43,7 @@ impl Values<'_> {
     }
 
     fn follow(&self, value: StableItem) -> Option<Journey> {
-        let spread = self.spread(self.find_index(&value.value.to_string())?);
+        let spread = self.spread(self.find_number(value.value)?);
         if spread.arrivals.len() < self.run.nodes.len() || !spread.is_path_known() {
             return None;
         }
@@ -78,9 +78,8 @@ mod tests {
     use hubcast::time::Instant;
 
     use super::*;
-    use crate::explain::causes::explain;
-    use crate::explain::causes::tests::files;
-    use crate::nodes::stalls::Stall;
+    use crate::explain::causes::set::tests::stable;
+    use crate::explain::causes::tests::{files, stall, trace};
     use crate::test_text::Text;
     use crate::workloads::Mark;
 
@@ -102,11 +101,7 @@ mod tests {
     }
 
     fn typical(hops: [&[(u64, &str)]; 3], latency: u64) -> Journey {
-        let values = [5, 6, 7].map(|value| StableItem {
-            value,
-            known: Instant::from_millis(value as u64 * 1000),
-            latency: Duration::from_millis(latency),
-        });
+        let values = [5, 6, 7].map(|value| stable(value, value as u64 * 1000, latency));
         let files = files(&record(hops));
         let run = files.parse();
         Values::new(&run).find_typical_journey(&values).unwrap()
@@ -135,11 +130,9 @@ mod tests {
         let journey = typical(detour, 60);
         assert_eq!((journey.hops, journey.held.as_millis()), (3, 3));
 
-        let files = files(&record(detour));
-        let run = files.parse();
-        let trace = explain(&run, Some("6")).unwrap().text(&run);
-        trace.assert_contains_all(&["n1 receives it from n0 again", "n1 -> n0 -> n1 -> n2"]);
-        trace.assert_lacks("held");
+        let text = trace(&files(&record(detour)).parse());
+        text.assert_contains_all(&["n1 receives it from n0 again", "n1 -> n0 -> n1 -> n2"]);
+        text.assert_lacks("held");
     }
 
     #[test]
@@ -149,20 +142,10 @@ mod tests {
         let at = Instant::from_millis;
         run.backlogs = vec![at(5040)..at(5500), at(5990)..at(6300)];
 
-        let held = |value| {
-            let (known, latency) = (Instant::ZERO, Duration::ZERO);
-            let item = StableItem {
-                value,
-                known,
-                latency,
-            };
-            Values::new(&run).follow(item).unwrap().held.as_millis()
-        };
-        assert_eq!([5, 6, 7].map(held), [40, 0, 300]);
-        explain(&run, Some("6"))
-            .unwrap()
-            .text(&run)
-            .assert_lacks("held");
+        let follow = |value| Values::new(&run).follow(stable(value, 0, 0)).unwrap();
+        let held = [5, 6, 7].map(|value| follow(value).held.as_millis());
+        assert_eq!(held, [40, 0, 300]);
+        trace(&run).assert_lacks("held");
     }
 
     #[test]
@@ -174,12 +157,7 @@ mod tests {
             message.passages_mut()[0].wire = Some(Duration::from_millis(15));
         }
 
-        let item = StableItem {
-            value: 5,
-            known: Instant::ZERO,
-            latency: Duration::ZERO,
-        };
-        let journey = Values::new(&run).follow(item).unwrap();
+        let journey = Values::new(&run).follow(stable(5, 0, 0)).unwrap();
         let times = [journey.on_wire, journey.held, journey.in_testbed];
         assert_eq!(times.map(|time| time.as_millis()), [30, 60, 50]);
     }
@@ -190,11 +168,7 @@ mod tests {
         let mut run = files.parse();
         let at = Instant::from_millis;
         run.backlogs = vec![at(5020)..at(5120)];
-        run.stalls = vec![Stall {
-            node: None,
-            end: at(5250),
-            time: Duration::from_millis(30),
-        }];
+        run.stalls = vec![stall(None, 30, 5250)];
 
         let held = |sent| {
             let [start, sent] = [5000, sent].map(|time| Mark {
@@ -209,16 +183,16 @@ mod tests {
     #[test]
     fn a_requests_wait_in_the_testbed_is_not_held() {
         let files = files(&record([&[(90, "n1 n0"), (90, "n1 n2")]; 3]));
-        let trace = |is_queued: bool| {
+        let describe = |is_queued: bool| {
             let mut run = files.parse();
             for request in run.messages.iter_mut().filter(|_| is_queued) {
                 let mut dequeued = request.sent;
                 dequeued.time = dequeued.time + Duration::from_millis(89);
                 request.dequeued = Some(dequeued);
             }
-            explain(&run, Some("6")).unwrap().text(&run)
+            trace(&run)
         };
-        trace(false).assert_contains("(held for 90 ms)");
-        trace(true).assert_lacks("held");
+        describe(false).assert_contains("(held for 90 ms)");
+        describe(true).assert_lacks("held");
     }
 }

@@ -245,7 +245,11 @@ impl<'a> Values<'a> {
 
     /// The position in `self.items` of the value that the user typed.
     fn find_index(&self, item: &str) -> Option<usize> {
-        let number: i64 = item.parse().ok()?;
+        self.find_number(item.parse().ok()?)
+    }
+
+    /// The position in `self.items` of this value.
+    fn find_number(&self, number: i64) -> Option<usize> {
         let position = self.items.binary_search_by_key(&number, |each| each.number);
         position.ok()
     }

@@ -89,10 +89,8 @@ impl Retransmission {
 fn find_retransmissions(run: &Recorded<'_>) -> BTreeMap<usize, Retransmission> {
     let origins = find_origins(run);
     let sent = |index: usize| run.messages[index].sent.time;
-    let mut last_copies = BTreeMap::new();
-    for (&copy, &origin) in &origins {
-        last_copies.insert(origin, copy);
-    }
+    // A later copy replaces an earlier one, which leaves each origin's last.
+    let last_copies = BTreeMap::from_iter(origins.iter().map(|(&copy, &origin)| (origin, copy)));
 
     let mut retransmissions = BTreeMap::new();
     for (copy, origin) in origins {
@@ -155,7 +153,7 @@ fn fingerprint(message: &Message<'_>) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::explain::causes::tests::files;
+    use crate::explain::causes::tests::{files, stall};
 
     const ROUND_TRIP: Duration = Duration::from_millis(200);
 
@@ -175,8 +173,7 @@ mod tests {
         let files = files(RUN);
         let count = |node, end, ignored_since| {
             let mut run = files.parse();
-            let (end, time) = (Instant::from_millis(end), Duration::from_millis(400));
-            run.stalls.push(Stall { node, end, time });
+            run.stalls.push(stall(node, 400, end));
             count_caused_by_stalls(&run, ROUND_TRIP, ignored_since)
         };
 
@@ -196,9 +193,7 @@ mod tests {
             let files = files(&format!("100 c0 n0 broadcast 5{copies}"));
 
             let mut run = files.parse();
-            let time = Duration::from_millis(stall_ms);
-            let (node, end) = (None, Instant::from_millis(100) + time);
-            run.stalls.push(Stall { node, end, time });
+            run.stalls.push(stall(None, stall_ms, 100 + stall_ms));
             count_caused_by_stalls(&run, ROUND_TRIP, None)
         };
 

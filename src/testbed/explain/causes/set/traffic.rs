@@ -25,11 +25,8 @@ impl<'a> Traffic<'a> {
                 }
             }
             for (node, at) in message.deliveries() {
-                traffic
-                    .delivered
-                    .entry(node)
-                    .or_default()
-                    .push((at, message));
+                let delivered = traffic.delivered.entry(node).or_default();
+                delivered.push((at, message));
             }
         }
 

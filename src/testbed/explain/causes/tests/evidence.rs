@@ -2,10 +2,9 @@
 
 use hubcast::time::Instant;
 
-use super::sample::Sample;
+use super::sample::{READ, Sample};
 use super::{SENT_ONCE, conclusion, explanation, files};
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::causes::timeline::{Exchanges, Focus, Timeline};
 use crate::explain::causes::wire::Wire;
 use crate::explain::causes::{LaneMark, explain};
 use crate::test_text::Text;
@@ -76,34 +75,6 @@ fn first_sends_by_several_nodes_are_not_attempts() {
     retry(500).assert_contains("attempt");
 }
 
-#[test]
-fn a_poll_is_shown_with_its_failed_read_of_the_missed_entry() {
-    let mut sample = Sample::new(&["n0", "n1"]);
-    sample.add_op([10, 90], (1, "n1"), r#""op":"send""#, "");
-    let write = r#""type":"write","key":"7/15","value":42"#;
-    sample.call_service(80, "n1", "lin-kv", write, r#""type":"write_ok""#);
-
-    sample.add_op([11, 70], (0, "n0"), r#""op":"poll""#, "");
-    for offset in 12..40 {
-        let read = format!(r#""type":"read","key":"7/{offset}""#);
-        let reply = match offset % 3 {
-            0 => r#""type":"error","code":20"#,
-            _ => r#""type":"read_ok","value":42"#,
-        };
-        sample.call_service(offset, "n0", "lin-kv", &read, reply);
-    }
-
-    let files = sample.into_files();
-    let run = files.parse();
-    let focus = Focus {
-        keys: vec!["7".into()],
-        values: vec!["42".into()],
-        ..Focus::on(run.operations.iter().collect())
-    };
-    let rows = Timeline::around(&Exchanges::new(&run), &focus).rows_text(200);
-    rows.assert_contains("0.015 s  lin-kv -> n0  error code=20");
-}
-
 /// The evidence for a final read of `sum` instead of 3. Its node gets an old number from `seq-kv`,
 /// and confirms it with a `cas` that changes nothing.
 fn confirm_stale_read(sum: i64) -> String {
@@ -116,7 +87,7 @@ fn confirm_stale_read(sum: i64) -> String {
     }
 
     let result = format!(r#""value":{sum}"#);
-    sample.add_op([900, 950], (0, "n0"), r#""op":"read""#, &result);
+    sample.add_op([900, 950], (0, "n0"), READ, &result);
     for (at, call, reply) in [
         (901, r#""read""#, r#""read_ok","value":1"#),
         (902, r#""cas","from":1,"to":1"#, r#""cas_ok""#),

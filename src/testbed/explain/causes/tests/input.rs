@@ -1,7 +1,5 @@
 //! Nodes that stop reading their input, or flood each other's.
 
-use hubcast::time::Instant;
-
 use super::*;
 use crate::nodes::intake::StoppedReader;
 use crate::recording::flood::{Flood, Pattern};
@@ -54,12 +52,8 @@ fn a_node_that_still_replies_has_not_stopped_reading() {
 fn a_flood_replaces_the_late_reply_only_if_it_came_first() {
     let files = files(CALL);
     let mut run = files.parse();
-    run.unread.push(Unread {
-        node: 0,
-        start: run.messages.last().unwrap().sent,
-        end: None,
-        trigger: Trigger::LateReply { id: 0 },
-    });
+    let last = run.messages.last().unwrap().sent;
+    run.unread.push(unread(last, Trigger::LateReply { id: 0 }));
 
     for (start, expected) in [
         (101, "n0 floods n1: "),

@@ -4,6 +4,9 @@ use crate::explain::causes::{Explanation, explain};
 use crate::recording::reader::Files;
 use crate::support::words::join;
 
+/// The history fields of a read without a key.
+pub const READ: &str = r#""op":"read""#;
+
 /// A recording under construction. All times are in milliseconds, and bodies and fields are JSON
 /// objects without their braces.
 #[derive(Default)]

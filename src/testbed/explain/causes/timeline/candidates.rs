@@ -93,13 +93,23 @@ pub fn find_candidates<'a>(
     let mut indices = BTreeSet::from_iter(drop_middle(older.chain(nearby).collect()));
     indices.extend(owners.keys());
 
-    let mut candidates: Vec<Candidate<'a>> = indices
-        .into_iter()
-        .filter_map(|index| {
-            let owner = owners.get(&index).copied();
-            score_message(exchanges, focus, &nodes, index, owner)
-        })
-        .collect();
+    let mut candidates = Vec::new();
+    for index in indices {
+        let (message, owner) = (&messages[index], owners.get(&index).copied());
+        if let Some(clues) = Clues::find(exchanges, focus, &nodes, index, owner)
+            && clues.is_relevant(message, focus)
+        {
+            let kind = Kind {
+                owner,
+                src: message.src,
+                message_type: message.kind(),
+                has_met_fault: clues.has_met_fault,
+                informs_focus: clues.informs_focus,
+            };
+            let score = clues.score(focus);
+            candidates.push(Candidate { index, kind, score });
+        }
+    }
 
     // Similar messages, such as one node's retries of a `cas`, have the same `kind`. The last to
     // arrive gets a bonus, because it had the last word or is the attempt that decided the result.
@@ -164,32 +174,6 @@ fn find_reactions(exchanges: &Exchanges<'_>, operation: &Operation<'_>, call: us
         .filter(is_later_call)
         .find(|&index| messages[index].dest == messages[call].src);
     Vec::from_iter(next_to_caller)
-}
-
-/// Scores message `index`, or returns `None` if it is irrelevant. `nodes` are the nodes in focus,
-/// and `owner` is the position of the operation that the message was sent for, if any.
-fn score_message<'a>(
-    exchanges: &Exchanges<'a>,
-    focus: &Focus<'_>,
-    nodes: &[Party],
-    index: usize,
-    owner: Option<usize>,
-) -> Option<Candidate<'a>> {
-    let message = &exchanges.run.messages[index];
-    let clues = Clues::find(exchanges, focus, nodes, index, owner)?;
-    if !clues.is_relevant(message, focus) {
-        return None;
-    }
-
-    let kind = Kind {
-        owner,
-        src: message.src,
-        message_type: message.kind(),
-        has_met_fault: clues.has_met_fault,
-        informs_focus: clues.informs_focus,
-    };
-    let score = clues.score(focus);
-    Some(Candidate { index, kind, score })
 }
 
 impl Clues {

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use hubcast::json::Json;
+use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::Exchanges;
@@ -40,7 +41,7 @@ impl fmt::Display for Key {
 #[derive(Debug)]
 pub struct Note {
     pub text: String,
-    pub write: Option<usize>,
+    pub write: usize,
 }
 
 /// A run's annotations. Messages are indices into [`Recorded::messages`].
@@ -67,10 +68,11 @@ struct Register {
 /// A key's current value.
 struct Stored {
     value: String,
-    /// The last write that stored it.
+    /// The first and the last write that stored it.
+    first_write: usize,
     last_write: usize,
-    /// The reply to the first write that did.
-    first_reply: usize,
+    /// When the service replied to the first.
+    since: Instant,
 }
 
 /// The key named in a service request.
@@ -113,7 +115,7 @@ impl Ledger {
             }
             let register = registers.entry(key).or_default();
             if reply.is_stale
-                && let Some(note) = register.describe_staleness(exchanges)
+                && let Some(note) = register.describe_staleness()
             {
                 ledger.stale.insert(index, note);
             }
@@ -124,15 +126,15 @@ impl Ledger {
                 register.record_read(reply);
             } else if is_current && reply.kind() == "cas_ok" {
                 // A `cas` names the value that it replaces, so it never overwrites one blindly.
-                register.record_write(field(&request, "to"), reply.dest, call, index);
+                register.record_write(field(&request, "to"), call, reply);
             } else if is_current && reply.kind() == "write_ok" {
                 let value = field(&request, "value");
-                let mut note = register.describe_overwrite(exchanges, call, &value);
+                let mut note = register.describe_overwrite(run, call, &value);
                 if note.is_none() && is_grow_only {
-                    note = register.describe_decrease(exchanges, call, &value);
+                    note = register.describe_decrease(run, call, &value);
                 }
                 ledger.overwrites.extend(note.map(|note| (call, note)));
-                register.record_write(value, reply.dest, call, index);
+                register.record_write(value, call, reply);
             }
         }
         ledger
@@ -152,8 +154,8 @@ impl Register {
         reads.push((field(&reply.body.load(), "value"), reply.first_arrival()));
     }
 
-    /// Stores the `value` that `node` wrote with this `call`, which got this `reply`.
-    fn record_write(&mut self, value: String, node: Party, call: usize, reply: usize) {
+    /// Stores the `value` that a node wrote with this `call`, which got this `reply`.
+    fn record_write(&mut self, value: String, call: usize, reply: &Message<'_>) {
         // Writing the same value again changes neither who stored it nor since when.
         if let Some(latest) = &mut self.latest
             && latest.value == value
@@ -162,34 +164,29 @@ impl Register {
             return;
         }
 
-        self.written.insert(node, value.clone());
+        self.written.insert(reply.dest, value.clone());
         self.latest = Some(Stored {
             value,
+            first_write: call,
             last_write: call,
-            first_reply: reply,
+            since: reply.sent.time,
         });
     }
 
     /// The note for a stale reply, which names the current value: "stale: 7 since 0.201 s".
-    fn describe_staleness(&self, exchanges: &Exchanges<'_>) -> Option<Note> {
+    fn describe_staleness(&self) -> Option<Note> {
         let latest = self.latest.as_ref()?;
-        let since = seconds(exchanges.run.messages[latest.first_reply].sent.time);
+        let since = seconds(latest.since);
         Some(Note {
             text: format!("stale: {} since {since}", clip(&latest.value)),
-            write: exchanges.request(latest.first_reply),
+            write: latest.first_write,
         })
     }
 
     /// Looks for a lost update: `call` writes `new` over a value that the writing node did not take
     /// into account. Returns a note such as "replaces 7, which n1 had not read", which also points
     /// to the write that was lost. Returns `None` for a harmless write.
-    fn describe_overwrite(
-        &self,
-        exchanges: &Exchanges<'_>,
-        call: usize,
-        new: &str,
-    ) -> Option<Note> {
-        let run = exchanges.run;
+    fn describe_overwrite(&self, run: &Recorded<'_>, call: usize, new: &str) -> Option<Note> {
         let latest = self.latest.as_ref()?;
         let old = &latest.value;
         let write = &run.messages[call];
@@ -211,7 +208,7 @@ impl Register {
         if !has_written_old {
             return Some(Note {
                 text: format!("replaces {shown}, which {name} had not read"),
-                write: exchanges.request(latest.first_reply),
+                write: latest.first_write,
             });
         }
 
@@ -223,21 +220,20 @@ impl Register {
             && were_concurrent(run, writer, [previous.sent, write.sent]);
         has_raced_itself.then(|| Note {
             text: format!("replaces {shown}, written for a concurrent request"),
-            write: Some(latest.last_write),
+            write: latest.last_write,
         })
     }
 
     /// Describes the number that `call` lowers to `new`, if another node stored it. A node that
     /// lowers its own number may be releasing a lock.
-    fn describe_decrease(&self, exchanges: &Exchanges<'_>, call: usize, new: &str) -> Option<Note> {
+    fn describe_decrease(&self, run: &Recorded<'_>, call: usize, new: &str) -> Option<Note> {
         let latest = self.latest.as_ref()?;
         let (old, new): (i64, i64) = (latest.value.parse().ok()?, new.parse().ok()?);
-        let write = exchanges.request(latest.first_reply)?;
+        let write = latest.first_write;
 
-        let messages = &exchanges.run.messages;
-        (new < old && messages[write].src != messages[call].src).then(|| Note {
+        (new < old && run.messages[write].src != run.messages[call].src).then(|| Note {
             text: format!("replaces {old} with a lower number"),
-            write: Some(write),
+            write,
         })
     }
 }

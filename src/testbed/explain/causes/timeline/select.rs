@@ -94,9 +94,7 @@ fn find_required(
 ) -> BTreeSet<usize> {
     let mut wanted = Vec::new();
     for operation in &focus.operations {
-        let [request, reply] = exchanges.of_operation(operation);
-        wanted.extend(request);
-        wanted.extend(reply);
+        wanted.extend(exchanges.of_operation(operation).into_iter().flatten());
     }
     if let Some(call) = source {
         wanted.extend(rows_for(exchanges, focus, call));
@@ -250,7 +248,7 @@ fn rows_for(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<u
     let cited_writes: Vec<usize> = rows
         .iter()
         .filter(|&&row| is_followed || run.messages[row].is_stale)
-        .filter_map(|&row| focus.note(exchanges, row)?.write)
+        .filter_map(|&row| Some(focus.note(exchanges, row)?.write))
         .collect();
     rows.extend(cited_writes);
     rows

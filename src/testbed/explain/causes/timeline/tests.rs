@@ -55,12 +55,8 @@ fn a_long_reply_is_shown_with_the_field_that_the_node_sent() {
         let mut sample = Sample::new(&["n0"]);
         sample.add_op([1, 2], (1, "n0"), &format!(r#""op":"{write}""#), "");
         sample.begin_send(5, "c2", "n0", &format!(r#""type":"{kind}","msg_id":1"#));
-        sample.begin_send(
-            6,
-            "n0",
-            "c2",
-            &format!(r#""type":"{kind}_ok","count":1,"in_reply_to":1"#),
-        );
+        let reply = format!(r#""type":"{kind}_ok","count":1,"in_reply_to":1"#);
+        sample.begin_send(6, "n0", "c2", &reply);
         sample.add_to_history(5, "c2", "invoke", &format!(r#""op":"{kind}""#));
         sample.add_to_history(6, "c2", "ok", &format!(r#""op":"{kind}",{recorded}"#));
         timeline(sample)
@@ -197,6 +193,27 @@ fn an_update_that_writes_only_to_another_key_shows_that_write() {
     timeline(sample)
         .text(200)
         .assert_contains("n0 -> seq-kv  write key=8");
+}
+
+#[test]
+fn a_poll_is_shown_with_its_failed_read_of_the_missed_entry() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    sample.add_op([10, 90], (1, "n1"), r#""op":"send""#, "");
+    let write = r#""type":"write","key":"7/15","value":42"#;
+    sample.call_service(80, "n1", "lin-kv", write, r#""type":"write_ok""#);
+
+    sample.add_op([11, 70], (0, "n0"), r#""op":"poll""#, "");
+    for offset in 12..40 {
+        let read = format!(r#""type":"read","key":"7/{offset}""#);
+        let reply = match offset % 3 {
+            0 => r#""type":"error","code":20"#,
+            _ => r#""type":"read_ok","value":42"#,
+        };
+        sample.call_service(offset, "n0", "lin-kv", &read, reply);
+    }
+
+    let rows = timeline(sample).rows_text(200);
+    rows.assert_contains("0.015 s  lin-kv -> n0  error code=20");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 
-use super::{Items, Witness, outcome};
+use super::{Items, Witness, find_numbered, outcome};
 use crate::explain::causes::replay::find_operation;
 use crate::explain::causes::timeline::{Exchanges, Focus, Key, key_of};
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, content};
@@ -82,7 +82,7 @@ fn find_overwrite(exchanges: &Exchanges<'_>, updates: &[usize]) -> Option<[usize
     let overwrites = &exchanges.ledger().overwrites;
     updates
         .iter()
-        .filter_map(|&call| Some([call, overwrites.get(&call)?.write?]))
+        .filter_map(|&call| Some([call, overwrites.get(&call)?.write]))
         .min_by_key(|&[call, replaced]| (number(call) == number(replaced), call))
 }
 
@@ -239,7 +239,7 @@ impl<'a> Increments<'a> {
             if let Some(end) = read.ended
                 && let Some(call) = exchanges.find_last_answered(reads, end)
                 && let Some(reply) = exchanges.reply(call)
-                && let Some(missed_write) = ledger.stale.get(&reply).and_then(|note| note.write)
+                && let Some(missed_write) = ledger.stale.get(&reply).map(|note| note.write)
             {
                 stale.messages.extend([missed_write, call, reply]);
                 let seen = number_in(&messages[reply]).unwrap_or_else(|| number(call));
@@ -279,8 +279,7 @@ impl<'a> Increments<'a> {
 
     /// The witness for the increment whose number is `item`.
     fn witness_increment(&self, item: &str) -> Result<Witness<'a>, String> {
-        let index = item.parse::<usize>().ok().and_then(|n| n.checked_sub(1));
-        let Some(&add) = index.and_then(|index| self.adds.get(index)) else {
+        let Some(&add) = find_numbered(&self.adds, item) else {
             return Err(format!(
                 "there is no increment {item}: they are numbered 1 to {}, and a node's name \
                  stands for its last read",
@@ -321,11 +320,8 @@ impl<'a> Increments<'a> {
                 let basis = find_basis(exchanges, update);
                 let is_stale = |[_, reply]: [usize; 2]| self.run.messages[reply].is_stale;
                 focus.is_staleness_harmless = !basis.is_some_and(is_stale);
-                focus.messages = [Some(writes), basis]
-                    .into_iter()
-                    .flatten()
-                    .flatten()
-                    .collect();
+                focus.messages = writes.into();
+                focus.messages.extend(basis.into_iter().flatten());
             } else if let Some(update) = find_rejection(exchanges, &updates) {
                 focus.messages.push(update);
                 focus.messages.extend(exchanges.reply(update));

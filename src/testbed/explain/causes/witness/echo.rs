@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Items, Witness, outcome};
+use super::{Items, Witness, find_numbered, outcome};
 use crate::explain::causes::timeline::Exchanges;
 use crate::recording::reader::Recorded;
 use crate::workloads::{Contradiction, Mark, Problems};
@@ -39,14 +39,13 @@ impl<'a> Items<'a> for Echoes<'a> {
 
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let echoes = &self.run.operations;
-        let index = item.parse::<usize>().ok().and_then(|n| n.checked_sub(1));
-        let Some(index) = index.filter(|index| *index < echoes.len()) else {
+        let Some(echo) = find_numbered(echoes, item) else {
             let count = echoes.len();
             return Err(format!(
                 "there is no echo {item}: they are numbered 1 to {count}"
             ));
         };
-        let (echo, title) = (&echoes[index], format!("echo {item}"));
+        let title = format!("echo {item}");
         let Some(found) = self.wrong.get(&echo.begun) else {
             return Ok(Witness::new(title, outcome(self.run, echo), vec![echo]));
         };

@@ -14,15 +14,9 @@ const MAX_EXACT_FLOAT: f64 = (1_u64 << 53) as f64;
 pub struct Ids<'a> {
     run: &'a Recorded<'a>,
     problems: Problems,
-    duplicates: BTreeMap<String, Duplicate>,
-}
-
-/// An id that was returned more than once.
-struct Duplicate {
-    /// The index of its first contradiction.
-    contradiction: usize,
-    /// How many times it was returned.
-    count: usize,
+    /// The ids that were returned more than once, with the index of a contradiction for each time
+    /// after the first.
+    repetitions: BTreeMap<String, Vec<usize>>,
 }
 
 fn id_of(operation: &Operation<'_>) -> Option<String> {
@@ -40,21 +34,16 @@ fn may_be_rounded(operation: &Operation<'_>, id: &str) -> bool {
 
 impl<'a> Ids<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Ids<'a> {
-        let mut duplicates = BTreeMap::new();
-        for (contradiction, found) in problems.contradictions().iter().enumerate() {
+        let mut repetitions: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        for (index, found) in problems.contradictions().iter().enumerate() {
             if let Some(id) = &found.item {
-                // Each contradiction is one repetition, on top of the id's first use.
-                let duplicate = duplicates.entry(id.clone()).or_insert(Duplicate {
-                    contradiction,
-                    count: 1,
-                });
-                duplicate.count += 1;
+                repetitions.entry(id.clone()).or_default().push(index);
             }
         }
         Ids {
             run,
-            duplicates,
             problems,
+            repetitions,
         }
     }
 }
@@ -72,7 +61,7 @@ impl<'a> Items<'a> for Ids<'a> {
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let id = item.trim_matches('"');
         let title = format!("id {}", abridge(id));
-        let Some(duplicate) = self.duplicates.get(id) else {
+        let Some(repetitions) = self.repetitions.get(id) else {
             let has_id = |each: &&Operation<'_>| id_of(each).as_deref() == Some(id);
             let Some(only) = self.run.operations.iter().find(has_id) else {
                 return Err(format!("no node returned the id {item}"));
@@ -82,9 +71,10 @@ impl<'a> Items<'a> for Ids<'a> {
         };
 
         // The checker's contradiction names the id's first use, and then its first repetition.
-        let found = &self.problems.contradictions()[duplicate.contradiction];
+        let found = &self.problems.contradictions()[repetitions[0]];
         let mut witness = Witness::from_contradiction(self.run, title, found);
-        witness.focus.facts = vec![format!("This id was returned {}.", times(duplicate.count))];
+        let count = times(1 + repetitions.len());
+        witness.focus.facts = vec![format!("This id was returned {count}.")];
         witness.focus.values.push(id.into());
 
         let repetition = witness.focus.operations.last();

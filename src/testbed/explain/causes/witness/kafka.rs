@@ -85,12 +85,10 @@ fn has_returned(poll: &Operation<'_>, key: &str, send: &Operation<'_>) -> bool {
 
 /// Whether an operation is a poll of `key` that had not ended when a `send` began.
 fn is_later_poll(operation: &Operation<'_>, key: &str, send: &Operation<'_>) -> bool {
-    let requested = operation
-        .request
-        .get("offsets")
-        .and_then(|all| all.get(key));
+    let requested = operation.request.get("offsets");
+    let has_key = requested.is_some_and(|all| all.get(key).is_some());
     let is_later = operation.ended.is_none_or(|ended| ended > send.begun);
-    operation.kind == "poll" && requested.is_some() && is_later
+    operation.kind == "poll" && has_key && is_later
 }
 
 /// Whether a poll began after a `send` to `key` was acknowledged, and asked for its offset, but
@@ -165,6 +163,7 @@ impl<'a> Logs<'a> {
     /// Builds the witness for a send with no anomaly of its own. It includes the first poll that
     /// returned the message, and a node's last poll if it asked for the message but missed it.
     fn follow(&self, title: String, key: &str, send: &'a Operation<'a>) -> Witness<'a> {
+        let history = &self.run.operations;
         let polls = || successes(self.run, "poll");
         let mut operations = vec![send];
         let mut summary = outcome(self.run, send);
@@ -174,12 +173,7 @@ impl<'a> Logs<'a> {
         if let Some(returned) = first_poll.and_then(|poll| poll.ended) {
             let delay = duration(returned.time - send.begun.time);
             summary += &format!(", and a poll returned it {delay} after it was sent");
-        } else if self
-            .run
-            .operations
-            .iter()
-            .any(|it| is_later_poll(it, key, send))
-        {
+        } else if history.iter().any(|it| is_later_poll(it, key, send)) {
             summary += ", and no poll returned it";
         } else {
             summary += ", and no client polled its key afterwards";
@@ -237,20 +231,6 @@ impl<'a> Logs<'a> {
         focus.keys.push(key.into());
         Some(witness)
     }
-
-    /// The witness for a message that a poll returned, but that no client sent to this key.
-    fn witness_unknown_message(
-        &self,
-        key: &str,
-        message: &str,
-        found: &Contradiction,
-    ) -> Witness<'a> {
-        let title = format!("message {message} of key {key}");
-        let mut witness = Witness::from_contradiction(self.run, title, found);
-        witness.focus.keys.push(key.into());
-        witness.focus.values.push(message.into());
-        witness
-    }
 }
 
 impl<'a> Items<'a> for Logs<'a> {
@@ -285,11 +265,16 @@ impl<'a> Items<'a> for Logs<'a> {
             return Ok(witness);
         }
 
+        // A poll may have returned a message that no client sent to this key.
         if let Some(found) = self.anomalies.get(item)
             && let Some((key, message)) = item.split_once('/')
             && found.kind == AnomalyKind::UnknownMessage
         {
-            return Ok(self.witness_unknown_message(key, message, found));
+            let title = format!("message {message} of key {key}");
+            let mut witness = Witness::from_contradiction(self.run, title, found);
+            witness.focus.keys.push(key.into());
+            witness.focus.values.push(message.into());
+            return Ok(witness);
         }
 
         self.witness_sent_message(item).ok_or_else(|| {

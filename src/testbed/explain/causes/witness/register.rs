@@ -18,8 +18,6 @@ pub struct Keys<'a> {
     /// The operations on each key, by start time.
     operations: BTreeMap<i64, Vec<&'a Operation<'a>>>,
     problems: Problems,
-    /// The index of each key's first contradiction.
-    violations: BTreeMap<String, usize>,
 }
 
 /// The value that a `write` or `cas` stores.
@@ -81,18 +79,10 @@ impl<'a> Keys<'a> {
             }
         }
 
-        let mut violations = BTreeMap::new();
-        for (index, found) in problems.contradictions().iter().enumerate() {
-            if let Some(key) = &found.item {
-                violations.entry(key.clone()).or_insert(index);
-            }
-        }
-
         Keys {
             run,
             operations,
             problems,
-            violations,
         }
     }
 }
@@ -119,9 +109,9 @@ impl<'a> Items<'a> for Keys<'a> {
         let total = plural(history.len(), "operation");
 
         let title = format!("key {item}");
-        let contradictions = self.problems.contradictions();
-        let mut witness = match self.violations.get(item) {
-            Some(&index) => Witness::from_contradiction(self.run, title, &contradictions[index]),
+        let mut violations = self.problems.contradictions().iter();
+        let mut witness = match violations.find(|it| it.item.as_deref() == Some(item)) {
+            Some(found) => Witness::from_contradiction(self.run, title, found),
             None => {
                 let summary = format!("no violation was found in its {total}");
                 Witness::new(title, summary, history.clone())

@@ -1,9 +1,8 @@
-use crate::explain::causes::tests::sample::Sample;
+use crate::explain::causes::tests::sample::{READ, Sample};
 use crate::explain::causes::{Explanation, causes};
 use crate::test_text::Text;
 use crate::workloads::FindingKind;
 
-const READ: &str = r#""op":"read""#;
 const WRITE_OK: &str = r#""type":"write_ok""#;
 
 /// Asserts that the rows and facts contain these strings, in order.
@@ -34,6 +33,13 @@ fn record_increments(increments: &[(u64, usize, i64, i64)]) -> Sample {
     sample
 }
 
+/// Adds n0's final read, which returns `sum` after `seq-kv` has given it the `stored` one.
+fn read_sum(sample: &mut Sample, sum: i64, stored: i64) {
+    sample.add_op([900, 910], (0, "n0"), READ, &format!(r#""value":{sum}"#));
+    let reply = format!(r#""type":"read_ok","value":{stored}"#);
+    sample.call_service(901, "n0", "seq-kv", r#""type":"read","key":"sum""#, &reply);
+}
+
 #[test]
 fn a_wrong_sum_is_shown_with_the_first_bad_update() {
     let mut sample = record_increments(&[
@@ -42,9 +48,7 @@ fn a_wrong_sum_is_shown_with_the_first_bad_update() {
         (200, 1, 1, 3),
         (300, 1, 1, 4),
     ]);
-    sample.add_op([900, 910], (0, "n0"), READ, r#""value":4"#);
-    let read = r#""type":"read","key":"sum""#;
-    sample.call_service(901, "n0", "seq-kv", read, r#""type":"read_ok","value":4"#);
+    read_sum(&mut sample, 4, 4);
     let explanation = sample.explain(None);
     let rule = "n0's final read returned 4, but the acknowledged increments add up to 8.";
     assert_shows(&explanation, &[rule]);
@@ -95,9 +99,7 @@ fn the_cas_that_was_given_up_is_shown_even_if_the_node_replied_first() {
     }
 
     // A stale reply with the current number changes nothing.
-    sample.add_op([900, 910], (0, "n0"), READ, r#""value":20"#);
-    let read = r#""type":"read","key":"sum""#;
-    sample.call_service(901, "n0", "seq-kv", read, r#""type":"read_ok","value":20"#);
+    read_sum(&mut sample, 20, 20);
     let files = sample.into_files();
     let mut run = files.parse();
     for message in &mut run.messages {
@@ -141,8 +143,7 @@ fn explain_restored_sum(has_read_latest: bool) -> Explanation {
         sample.call_service(260, "n1", "seq-kv", read, r#""type":"read_ok","value":7"#);
     }
     sample.call_service(300, "n1", "seq-kv", &write(3), WRITE_OK);
-    sample.add_op([900, 910], (0, "n0"), READ, r#""value":3"#);
-    sample.call_service(901, "n0", "seq-kv", read, r#""type":"read_ok","value":3"#);
+    read_sum(&mut sample, 3, 3);
     sample.explain(None)
 }
 
@@ -159,9 +160,7 @@ fn a_write_that_changed_nothing_does_not_hide_the_harmful_one() {
 /// Explains a final read of 20, after n0 has added 2, and n1 has added 1 and written `sum`.
 fn explain_high_sum(sum: i64) -> Explanation {
     let mut sample = record_increments(&[(10, 0, 2, 2), (100, 1, 1, sum)]);
-    sample.add_op([900, 910], (0, "n0"), READ, r#""value":20"#);
-    let reply = format!(r#""type":"read_ok","value":{sum}"#);
-    sample.call_service(901, "n0", "seq-kv", r#""type":"read","key":"sum""#, &reply);
+    read_sum(&mut sample, 20, sum);
     sample.explain(None)
 }
 
@@ -177,9 +176,7 @@ fn a_high_sum_is_not_put_down_to_a_lost_update() {
 #[test]
 fn a_high_sum_is_shown_with_the_first_write_above_all_increments() {
     let mut sample = record_increments(&[(10, 0, 2, 2), (100, 0, 1, 5), (200, 0, 1, 9)]);
-    sample.add_op([900, 910], (0, "n0"), READ, r#""value":9"#);
-    let read = r#""type":"read","key":"sum""#;
-    sample.call_service(901, "n0", "seq-kv", read, r#""type":"read_ok","value":9"#);
+    read_sum(&mut sample, 9, 9);
     assert_shows(&sample.explain(None), &["value=2", "value=5"]);
 }
 
@@ -212,12 +209,8 @@ fn a_rejected_update_is_shown_only_if_it_would_explain_the_read() {
         sample.begin_send(21, "n0", "c1", r#""type":"error","code":11"#);
         sample.add_to_history(20, "c1", "invoke", update);
         sample.add_to_history(21, "c1", "fail", r#""code":11"#);
-        sample.add_op(
-            [50, 60],
-            (0, "n0"),
-            r#""op":"read","key":7"#,
-            r#""shown":3"#,
-        );
+        let read = r#""op":"read","key":7"#;
+        sample.add_op([50, 60], (0, "n0"), read, r#""shown":3"#);
 
         let text = sample.explain(None).timeline().text(200);
         assert_eq!(text.contains("code=11"), is_shown, "{text}");

@@ -28,8 +28,6 @@ const MODELS: [&str; 5] = [
 pub struct Transactions<'a> {
     run: &'a Recorded<'a>,
     by_name: BTreeMap<&'a str, &'a Operation<'a>>,
-    /// The highest transaction number.
-    last: usize,
     /// The violations found under each model in [`MODELS`].
     violations: [OnceCell<Violations>; MODELS.len()],
 }
@@ -90,13 +88,9 @@ impl<'a> Transactions<'a> {
             .filter(|each| each.node.is_some())
             .filter_map(|each| Some((each.request.get("name")?.as_str()?, each)))
             .collect();
-        let numbers = by_name
-            .keys()
-            .filter_map(|name| name.strip_prefix('T')?.parse().ok());
 
         Transactions {
             run,
-            last: numbers.max().unwrap_or(0),
             by_name,
             violations: Default::default(),
         }
@@ -135,7 +129,8 @@ impl<'a> Items<'a> for Transactions<'a> {
     /// `item` violates. If `item` violates no model, it is shown on its own.
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let Some(&transaction) = self.by_name.get(item) else {
-            let last = self.last;
+            let number = |name: &&str| name.strip_prefix('T')?.parse().ok();
+            let last: usize = self.by_name.keys().filter_map(number).max().unwrap_or(0);
             return Err(format!(
                 "there is no transaction {item}: they are called T0 to T{last}"
             ));
