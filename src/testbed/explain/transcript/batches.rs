@@ -10,6 +10,7 @@ use std::time::Duration;
 use hubcast::event::{Direction, Event};
 use hubcast::time::Instant;
 
+use super::events::HUB_FLUSH;
 use super::{HUB, LaneMark, Style, Tracer, cluster};
 
 /// A node's plan for its batch, before or after it handles a message.
@@ -54,9 +55,7 @@ impl Tracer<'_> {
         let after = self.forecast_schedule(node, src);
 
         if node == HUB {
-            let has_flushed = events.contains(&Event::Flush {
-                towards: Direction::Leaves,
-            });
+            let has_flushed = events.contains(&HUB_FLUSH);
             if before.flush_at.is_none() {
                 // No batch was pending, so the sentences about earlier batches stay for good.
                 self.announcements.clear();
@@ -66,13 +65,20 @@ impl Tracer<'_> {
             }
         }
 
-        let words = match (before.flush_at, after.flush_at) {
-            (None, Some(at)) => self.describe_new_batch(node, at),
-            (Some(planned), Some(at)) if differ_visibly(planned, at) => {
-                let reason = explain_move(src, before, after);
-                self.describe_moved_batch(node, at, &reason)
+        let Some(at) = after.flush_at else { return };
+        let (clock, wait) = (self.clock(at), self.printed_wait(at));
+        let words = match before.flush_at {
+            None if node == HUB => {
+                format!("n{node} starts a batch, which departs at {clock:.3} s (in {wait} ms)")
             }
-            _ => return,
+            None => {
+                format!("n{node} holds the value until {clock:.3} s, in time for n0's next batch")
+            }
+            Some(planned) if differ_visibly(planned, at) => {
+                let reason = explain_move(src, before, after);
+                format!("n{node}'s batch now departs at {clock:.3} s (in {wait} ms): {reason}")
+            }
+            Some(_) => return,
         };
         self.announce_batch(node, &words);
     }
@@ -84,31 +90,11 @@ impl Tracer<'_> {
             return;
         }
 
-        let (direction, now) = (direction_of(node), self.last_event);
+        let direction = direction_of(node);
         let has_flushed = events.contains(&Event::Flush { towards: direction });
         if has_flushed || self.forecast_flush(node, direction).is_none() {
-            self.transcript
-                .open_batches(node)
-                .for_each(|end| *end = Some(now));
+            self.transcript.end_batches(node, self.last_event);
         }
-    }
-
-    /// Says that a node has begun to hold values, which it will send `at` that time.
-    fn describe_new_batch(&self, node: usize, at: Instant) -> String {
-        let wait = self.printed_wait(at);
-        let at = self.clock(at);
-        if node == HUB {
-            format!("n{node} starts a batch, which departs at {at:.3} s (in {wait} ms)")
-        } else {
-            format!("n{node} holds the value until {at:.3} s, in time for n0's next batch")
-        }
-    }
-
-    /// Says that a node will now flush its batch `at` that time.
-    fn describe_moved_batch(&self, node: usize, at: Instant, reason: &str) -> String {
-        let wait = self.printed_wait(at);
-        let at = self.clock(at);
-        format!("n{node}'s batch now departs at {at:.3} s (in {wait} ms): {reason}")
     }
 
     /// The milliseconds until `at`. Both times are rounded first, so the printed figures add up.

@@ -9,6 +9,11 @@ use super::packet::has_items;
 use super::{HUB, LaneMark, Style, Topic, Tracer, cluster};
 use crate::support::words::plural;
 
+/// What a hub logs when it flushes its batch.
+pub(super) const HUB_FLUSH: Event = Event::Flush {
+    towards: Direction::Leaves,
+};
+
 impl Tracer<'_> {
     /// Adds a sentence for each noteworthy log event in a node's turn.
     pub(super) fn describe_events(&mut self, node: usize, events: Vec<Event>) {
@@ -18,12 +23,7 @@ impl Tracer<'_> {
 
         self.note_end_of_batch(node, &events);
         for event in &events {
-            if matches!(
-                event,
-                Event::Flush {
-                    towards: Direction::Leaves
-                }
-            ) {
+            if *event == HUB_FLUSH {
                 self.describe_flush(node);
             }
             self.describe_decision(node, event, &events);

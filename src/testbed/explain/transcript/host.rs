@@ -68,21 +68,9 @@ impl Host for Tracer<'_> {
     fn handle_drop(&mut self, id: u64, timing: Timing, why: DropReason) {
         self.last_event = self.now();
         // A message dropped at send time has already been removed.
-        let Some(packet) = self.packets.remove(&(id, timing)) else {
-            return;
-        };
-        if why == DropReason::Partition {
-            return self.describe_drop(&packet, "the link is cut");
+        if let Some(packet) = self.packets.remove(&(id, timing)) {
+            self.describe_drop(&packet, why);
         }
-
-        // The full queue is explained once per outage.
-        let is_first_overflow = self.full_queues.insert(packet.dest);
-        let reason = if is_first_overflow {
-            "it is down and already has ten messages queued"
-        } else {
-            "it is down"
-        };
-        self.describe_drop(&packet, reason);
     }
 
     fn handle_queueing(&mut self, id: u64, timing: Timing) {

@@ -153,10 +153,8 @@ fn integer(item: &Json<'_>, name: &str) -> i64 {
 
 /// Returns a log fragment's first index and its messages.
 fn entries(part: &Json<'_>) -> (i64, String) {
-    let start = part.get("start").and_then(Json::as_int);
     let entries = part.get("entries").and_then(Json::as_array);
-    let entries = values(entries.unwrap_or_default());
-    (start.unwrap_or_default(), entries)
+    (integer(part, "start"), values(entries.unwrap_or_default()))
 }
 
 /// Formats the messages in these commands. Admissions carry none.

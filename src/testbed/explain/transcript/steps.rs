@@ -2,25 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use super::{LaneMark, RequestStage, Style, Topic, Tracer};
-use crate::story::Action;
+use hubcast::time::Instant;
+
+use super::{LaneMark, RequestStage, Sentence, Style, Topic, Tracer, Transcript};
+use crate::story::{Action, Story};
 
 impl Tracer<'_> {
     /// Describes a step just before it is executed.
     pub(super) fn describe_step(&mut self, step: &Action) {
-        match step {
-            Action::Broadcast(node, value) | Action::Send(node, value) => {
-                self.describe_request(*node, *value);
-            }
-            Action::Say(text) => self.line_about(Topic::Caption, None, Style::Bold, &[], text),
-            _ => {
-                let (nodes, has_journal) = (self.story.nodes, self.story.has_journals);
-                if let Some((node, words)) = describe_fault(step, nodes, has_journal, &self.cut) {
-                    self.line(Style::Bold, &[(node, LaneMark::Fault)], &words);
-                    step.change_cuts(nodes, &mut self.cut);
-                    self.transcript.add_fault(self.last_event, step);
-                }
-            }
+        if let Action::Broadcast(node, value) | Action::Send(node, value) = *step {
+            self.describe_request(node, value);
+        } else {
+            let (story, at) = (self.story, self.last_event);
+            self.transcript
+                .add_step(story, at, step, story.has_journals);
         }
     }
 
@@ -56,13 +51,41 @@ impl Tracer<'_> {
     }
 }
 
+impl Transcript {
+    /// Adds the sentence for a caption, or for a step that begins or ends a fault.
+    pub(super) fn add_step(
+        &mut self,
+        story: &Story,
+        at: Instant,
+        step: &Action,
+        has_journal: bool,
+    ) {
+        if let Action::Say(caption) = step {
+            let mut sentence = Sentence::at_nodes(at, &[], LaneMark::Fault, caption.clone());
+            sentence.topic = Topic::Caption;
+            return self.add(story, Style::Bold, sentence);
+        }
+        let Some((node, words)) = describe_fault(step, story.nodes, has_journal, &self.cut) else {
+            return;
+        };
+
+        let sentence = Sentence::at_nodes(at, &[node], LaneMark::Fault, words);
+        self.add(story, Style::Bold, sentence);
+        step.change_cuts(story.nodes, &mut self.cut);
+        if let Action::Kill(node) = *step {
+            self.end_batches(node, at);
+        }
+        self.faults.push((at, step.clone()));
+    }
+}
+
 /// Describes a step that begins or ends a fault. Returns the node in whose lane the step is marked,
 /// and the sentence. Returns `None` for other steps. That includes a step such as `lose`, which
 /// takes a later message and is mentioned in that message's sentence.
 ///
 /// `cut` holds the (source, destination) pairs that are cut before the step. `has_journal` says
 /// whether the nodes keep their values on disk.
-pub(super) fn describe_fault(
+fn describe_fault(
     step: &Action,
     nodes: usize,
     has_journal: bool,

@@ -3,19 +3,17 @@
 use std::collections::BTreeSet;
 
 use super::{Transcript, spaced};
-use crate::explain::causes::diagram::{self, Sentence};
+use crate::explain::causes::diagram::{self, MAX_LANES, Sentence};
 use crate::nodes::cluster;
 use crate::story::Story;
 use crate::support::terminal::Style;
 use crate::world::network::MessageFault;
 
-/// How many lanes fit next to the text in 80 columns. Larger stories get only the text.
-const MAX_LANES: usize = 9;
-
 /// The most values that a delta is shown with in full.
 const MAX_VALUES: usize = 10;
 
 /// Whether a story's transcript has a space-time diagram, and so needs a legend for its marks.
+/// Larger stories get only the text.
 pub(super) fn has_lanes(story: &Story) -> bool {
     story.nodes <= MAX_LANES
 }
