@@ -84,6 +84,17 @@ impl Recording {
         lines.filter(|it| kinds.contains(&text(it, "event")))
     }
 
+    /// When these events happened.
+    pub fn times(&self, kinds: &[&str]) -> impl Iterator<Item = i64> {
+        self.events(kinds).map(time)
+    }
+
+    /// When these events, such as kills, happened to `node`.
+    pub fn times_of(&self, kinds: &[&str], node: usize) -> impl Iterator<Item = i64> {
+        let has_node = move |it: &&Line| list(it, "nodes").contains(&Json::Int(node as i64));
+        self.events(kinds).filter(has_node).map(time)
+    }
+
     pub fn timeouts(&self) -> impl Iterator<Item = &Line> {
         let lines = self.history.iter();
         lines.filter(|it| text(it, "event") == "timeout")
@@ -129,4 +140,18 @@ pub fn int(line: &Line, name: &str) -> i64 {
 
 pub fn list<'a>(line: &'a Line, name: &str) -> &'a [Line] {
     field(line, name).as_array().unwrap()
+}
+
+pub fn time(line: &Line) -> i64 {
+    int(line, "t")
+}
+
+/// The body of the message in a `send` event.
+pub fn body(send: &Line) -> &Line {
+    field(field(send, "message"), "body")
+}
+
+/// The `src` or `dest` of that message.
+pub fn party<'a>(send: &'a Line, end: &str) -> &'a str {
+    text(field(send, "message"), end)
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use hubcast::json::Json;
 
 use crate::processes::trace_story;
-use crate::recording::{Line, Recording, field, int, list, text};
+use crate::recording::{Line, Recording, body, field, int, list, party, text, time};
 use crate::story::{Node, RECOVERY_MS, Story};
 use crate::traces::find_false_claim;
 
@@ -80,9 +80,7 @@ fn check_timeouts(run: &Recording) -> Checked {
 
 /// The star and flood reject a request only if it comes before `init`.
 fn check_restarts(story: &Story, run: &Recording) -> Checked {
-    let mut bodies = run
-        .events(&["send"])
-        .map(|it| field(field(it, "message"), "body"));
+    let mut bodies = run.events(&["send"]).map(body);
     require(
         story.node == Node::Full || bodies.all(|body| text(body, "type") != "error"),
         "clients wait for a restarting node",
@@ -99,17 +97,13 @@ fn check_recovery(story: &Story, run: &Recording) -> Checked {
     }
 
     // A `lose` or `delay` may wait a long time for its message, so go by the recording.
-    let faults = run
-        .events(&["start", "heal", "drop"])
-        .map(|it| int(it, "t"));
-    let delays = run
-        .events(&["delay"])
-        .map(|it| int(it, "t") + int(it, "by"));
+    let faults = run.times(&["start", "heal", "drop"]);
+    let delays = run.events(&["delay"]).map(|it| time(it) + int(it, "by"));
     let last_fault = faults.chain(delays).max();
     let recovered = last_fault.map_or(0, |at| at + RECOVERY_MS as i64 * 1000);
     for write in run.operations(&[story.write]) {
         require(
-            write.ok.is_some() || int(write.invoke, "t") < recovered,
+            write.ok.is_some() || time(write.invoke) < recovered,
             "a correct node acknowledges every write ten seconds after the last fault",
         )?;
     }
@@ -168,9 +162,7 @@ fn check_files(story: &Story, run: &Recording) -> Checked {
     let mut ends = Vec::from_iter(seconds.map(|it| (it * 1e6).round() as i64));
     ends.sort_unstable();
     require(
-        run.events(&["start", "heal"])
-            .map(|it| int(it, "t"))
-            .eq(ends),
+        run.times(&["start", "heal"]).eq(ends),
         "results.json says when each fault ended",
     )
 }
@@ -180,11 +172,11 @@ fn check_silence(story: &Story, run: &Recording) -> Checked {
         return Ok(());
     }
 
-    let is_node = |it: &Line, end| text(field(it, "message"), end).starts_with('n');
+    let is_node = |it: &Line, end| party(it, end).starts_with('n');
     let last_send = run
         .events(&["send"])
         .filter(|it| is_node(it, "src") && is_node(it, "dest"))
-        .map(|it| int(it, "t"))
+        .map(time)
         .max();
     let limit = (story.last_event_ms() as i64 + 90_000) * 1000;
     require(
@@ -255,7 +247,7 @@ fn has_hang(run: &Recording) -> bool {
     let mut faults = sent.chain(run.events(&["kill"]));
 
     let first = run.timeouts().next();
-    first.is_some_and(|timeout| faults.all(|fault| int(timeout, "t") <= int(fault, "t")))
+    first.is_some_and(|timeout| faults.all(|fault| time(timeout) <= time(fault)))
 }
 
 /// Whether a node without a journal was killed.
@@ -272,12 +264,10 @@ fn find_held(run: &Recording) -> Writes {
         if text(line, "event") == "kill" {
             for node in list(line, "nodes") {
                 held.remove(&format!("n{node}"));
-                kills.insert(format!("n{node}"), (index, int(line, "t")));
+                kills.insert(format!("n{node}"), (index, time(line)));
             }
         } else if text(line, "event") == "send" {
-            let message = field(line, "message");
-            let (src, dest) = (text(message, "src"), text(message, "dest"));
-            let body = field(message, "body");
+            let (src, dest, body) = (party(line, "src"), party(line, "dest"), body(line));
             match text(body, "type") {
                 "delta" => _ = deltas.insert(int(line, "id"), (dest, list(body, "values"))),
                 "broadcast" => {
@@ -286,7 +276,7 @@ fn find_held(run: &Recording) -> Writes {
                 "broadcast_ok" => {
                     // A node's last reply can be recorded just after its death.
                     let (asked, value) = requests[&(dest, int(body, "in_reply_to"))];
-                    let is_after_death = |&(killed, at)| asked < killed && at == int(line, "t");
+                    let is_after_death = |&(killed, at)| asked < killed && at == time(line);
                     if !kills.get(src).is_some_and(is_after_death) {
                         *held.entry(src.into()).or_default() |= value;
                     }

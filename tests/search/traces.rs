@@ -6,7 +6,7 @@ use std::path::Path;
 use hubcast::json::Json;
 
 use crate::processes::{empty_dir, testbed};
-use crate::recording::{Line, Recording, field, int, list, text};
+use crate::recording::{Line, Recording, body, int, list, party, text, time};
 
 const HOPS: &str = "each hop of a trace is a delivered message with its value";
 const HOLDS: &str = "a hold starts at the value's first arrival";
@@ -84,10 +84,10 @@ impl<'a> Spread<'a> {
         );
 
         let deliveries = Vec::from_iter(trips.into_iter().map(|(send, end)| Delivery {
-            src: text(field(send, "message"), "src"),
-            dest: text(field(send, "message"), "dest"),
-            sent: int(send, "t"),
-            at: int(end, "t"),
+            src: party(send, "src"),
+            dest: party(send, "dest"),
+            sent: time(send),
+            at: time(end),
         }));
         Spread {
             run,
@@ -139,15 +139,10 @@ impl<'a> Spread<'a> {
 
     /// Whether the sender of `hop` held the value for the time that `shown` begins with.
     fn is_hold(&self, hop: &Delivery<'_>, shown: &str) -> bool {
-        let sender = Json::Int(hop.src[1..].parse().unwrap());
+        let sender = hop.src[1..].parse().unwrap();
         let last = |kinds: &[&str]| {
-            let own = self
-                .run
-                .events(kinds)
-                .filter(|it| list(it, "nodes").contains(&sender));
-            own.map(|it| int(it, "t"))
-                .filter(|at| *at <= hop.sent)
-                .max()
+            let times = self.run.times_of(kinds, sender);
+            times.filter(|at| *at <= hop.sent).max()
         };
 
         // A node holds nothing back while it is down or paused.
@@ -173,7 +168,7 @@ impl<'a> Spread<'a> {
         self.run
             .events(&["drop"])
             .filter(|it| is_any || self.deltas.contains_key(&int(it, "id")))
-            .map(|it| int(it, "t"))
+            .map(time)
             .collect()
     }
 }
@@ -189,14 +184,13 @@ fn spans_drops(at: i64, row: &str, count: usize, drops: &[i64]) -> bool {
 }
 
 fn is_reply_to(request: &Line, send: &Line) -> bool {
-    let [request, message] = [request, send].map(|it| field(it, "message"));
-    text(message, "dest") == text(request, "src")
-        && int(field(message, "body"), "in_reply_to") == int(field(request, "body"), "msg_id")
+    party(send, "dest") == party(request, "src")
+        && int(body(send), "in_reply_to") == int(body(request), "msg_id")
 }
 
 /// Whether a `send` event is a write of the value, or a delta with it.
 fn has_value(send: &Line, value: i64) -> bool {
-    let body = field(field(send, "message"), "body");
+    let body = body(send);
     match text(body, "type") {
         "broadcast" => int(body, "message") == value,
         "add" => int(body, "element") == value,

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Cases, Element, Facts, body, find_node, is_request, list_values, time};
-use crate::recording::{field, int, list, text};
+use super::{Cases, Element, Facts, find_node, is_request, list_values};
+use crate::recording::{Line, body, int, list, party, text, time};
 
 /// The slow motion, at which the picture's delays are exact to 10 microseconds.
 pub const SLOWER: f64 = 1000.0;
@@ -59,8 +59,7 @@ impl Truth {
                 }
                 "send" => {
                     // A request may wait for a restart. Our nodes reply as soon as they get it.
-                    let key =
-                        |client, id| (text(field(line, "message"), client), int(body(line), id));
+                    let key = |client, id| (party(line, client), int(body(line), id));
                     if is_request(line) {
                         requests.insert(key("src", "msg_id"), list_values(line));
                     }
@@ -74,12 +73,8 @@ impl Truth {
                     let Some(it) = passages.next_if(|it| std::ptr::eq(it.end, line)) else {
                         continue;
                     };
-                    let new = Vec::from_iter(
-                        it.values
-                            .iter()
-                            .copied()
-                            .filter(|value| !held[it.dest].contains(value)),
-                    );
+                    let mut new = it.values.clone();
+                    new.retain(|value| !held[it.dest].contains(value));
                     let symbol = match (event, new.is_empty()) {
                         ("drop", _) => "#x",
                         (_, true) => "#u",
@@ -94,13 +89,12 @@ impl Truth {
                         };
                         flights.push((flight, time(line) - start));
 
-                        let kills = facts.times_of(&["kill"], it.dest);
+                        let mut kills = facts.run.times_of(&["kill"], it.dest);
                         other |= symbol == "#m" && !is_followed(&new);
                         refill |=
                             symbol == "#m" && new.iter().all(|value| ever[it.dest].contains(value));
-                        journal |= symbol == "#u"
-                            && facts.has_journal
-                            && kills.iter().any(|at| *at < time(line));
+                        journal |=
+                            symbol == "#u" && facts.has_journal && kills.any(|at| at < time(line));
                     }
                     if event == "drop" {
                         continue;
@@ -183,14 +177,9 @@ impl Truth {
         let period = length + PAUSE / SLOWER * 1e6;
         let truth = self.flights.iter().map(|(flight, end)| {
             let share = (end - flight.sent) as f64 / period * 1000.0;
-            let sent = unround(flight.sent as f64);
-            (
-                Flight {
-                    sent,
-                    ..flight.clone()
-                },
-                (share.round() as i64).max(5),
-            )
+            let mut flight = flight.clone();
+            flight.sent = unround(flight.sent as f64);
+            (flight, (share.round() as i64).max(5))
         });
         cases.compare("messages", drawn.collect(), truth.collect());
     }
@@ -221,18 +210,9 @@ impl Truth {
             Some((frame, read_numbers(it[2].text)[0] as usize))
         });
         let sent = self.flights.iter().map(|(it, _)| it.sent).collect();
-        cases.compare(
-            "the counter",
-            counters.collect(),
-            count_by_frame(sent, length),
-        );
+        let counts = count_by_frame(sent, length);
+        cases.compare("the counter", counters.collect(), counts);
 
-        let count = |symbol| {
-            self.flights
-                .iter()
-                .filter(|(it, _)| it.symbol == symbol)
-                .count()
-        };
         let full = self.gains.iter().filter(|it| it.len() == self.values.len());
         let mut truth = vec![
             self.values.len(),
@@ -242,8 +222,10 @@ impl Truth {
         ];
         let label = svg[0].get("aria-label").replace(" one of", " 1 of");
         for (symbol, words) in [("#u", "nothing new"), ("#x", "dropped")] {
-            truth.extend(Some(count(symbol)).filter(|count| *count > 0));
-            assert_eq!(label.contains(words), count(symbol) > 0, "{label}");
+            let flights = self.flights.iter().filter(|(it, _)| it.symbol == symbol);
+            let count = flights.count();
+            truth.extend((count > 0).then_some(count));
+            assert_eq!(label.contains(words), count > 0, "{label}");
         }
         let drawn = Vec::from_iter(read_numbers(&label).iter().map(|it| *it as usize));
         assert_eq!(drawn, truth, "{label}");
@@ -275,7 +257,7 @@ fn is_missing_from_final_read(facts: &Facts<'_>, node: usize, value: i64) -> boo
     facts.run.operations(&["read"]).iter().any(|read| {
         let client: usize = text(read.invoke, "client")[1..].parse().unwrap();
         let is_wanted = read.invoke.get("final").is_some() && client % facts.nodes == node;
-        let has_value = |range: &crate::recording::Line| {
+        let has_value = |range: &Line| {
             let ends = Vec::from_iter(range.as_array().unwrap().iter().flat_map(|it| it.as_int()));
             (ends[0]..=ends[1]).contains(&value)
         };

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Cases, Element, Facts, Passage, body, find_node, list_values, time};
-use crate::recording::{Line, int, list, text};
+use super::{Cases, Element, Facts, Passage, find_node, list_values};
+use crate::recording::{Line, body, int, list, text, time};
 use crate::story::Node;
 
 /// A picture, and its recording.
@@ -56,6 +56,22 @@ impl Diagram<'_> {
         seconds.replace('.', "").parse().unwrap()
     }
 
+    /// When these events, such as kills, happened to `node`.
+    fn times_of(&self, kinds: &[&str], node: usize) -> Vec<i64> {
+        let times = self.facts.run.times_of(kinds, node);
+        times.map(|at| self.ms(at)).collect()
+    }
+
+    /// The elements above the legend whose attribute `name` has this `value`.
+    fn select(&self, name: &str, value: &str) -> impl Iterator<Item = &Element<'_>> {
+        self.drawing.iter().filter(move |it| it.get(name) == value)
+    }
+
+    /// The node and the time of a label or a mark.
+    fn locate(&self, [x, y]: [i64; 2]) -> (usize, i64) {
+        (self.nearest_lane(x), self.rows[&(y - 5)])
+    }
+
     /// Whether an event falls between the beginning and the last row.
     fn is_shown(&self, line: &Line) -> bool {
         let last = self.rows.values().nth_back(1).unwrap();
@@ -84,17 +100,11 @@ impl Diagram<'_> {
     /// The node, start and end of each bar that the legend explains with `words`.
     fn list_bars(&self, words: &str) -> Vec<(usize, i64, i64)> {
         let colour = self.sample(words, "stroke");
-        let bars = self
-            .drawing
-            .iter()
-            .filter(|it| it.is("rect") && it.get("fill") == colour);
+        let bars = self.select("fill", colour).filter(|it| it.is("rect"));
         let read = |it: &Element<'_>| {
             let [x, y, width, height] = it.pixels(["x", "y", "width", "height"]);
-            (
-                self.nearest_lane(x + width / 2),
-                self.rows[&y],
-                self.rows[&(y + height)],
-            )
+            let node = self.nearest_lane(x + width / 2);
+            (node, self.rows[&y], self.rows[&(y + height)])
         };
         bars.map(read).collect()
     }
@@ -112,12 +122,8 @@ impl Diagram<'_> {
             let is_ack = ["ack alone", "hello", "gap report", "digest"]
                 .iter()
                 .any(|words| self.sample(words, "stroke") == it[0].get("stroke"));
-            let message = (
-                self.nearest_lane(x1),
-                self.nearest_lane(x2),
-                self.rows[&y1],
-                is_ack,
-            );
+            let (src, dest) = (self.nearest_lane(x1), self.nearest_lane(x2));
+            let message = (src, dest, self.rows[&y1], is_ack);
 
             // A message that waits for a restart has a ring of two circles before its dot.
             let dot = if it[1].get("r") == "6" { it[3] } else { it[1] };
@@ -130,21 +136,15 @@ impl Diagram<'_> {
 
         let (mut delivered, mut dropped) = (Vec::new(), Vec::new());
         for it in self.passages() {
-            let message = (
-                it.src,
-                it.dest,
-                self.ms(time(it.send)),
-                it.values.is_empty(),
-            );
+            let (sent, is_ack) = (self.ms(time(it.send)), it.values.is_empty());
+            let message = (it.src, it.dest, sent, is_ack);
             match text(it.end, "event") {
                 "recv" => delivered.push((message, self.ms(time(it.end)))),
                 _ => dropped.push(message),
             }
         }
-        cases.count(
-            "a drop across a lane",
-            dropped.iter().any(|it| it.0.abs_diff(it.1) > 1),
-        );
+        let crosses_lane = dropped.iter().any(|it| it.0.abs_diff(it.1) > 1);
+        cases.count("a drop across a lane", crosses_lane);
         cases.compare("deliveries", deliveries, delivered);
         cases.compare("drops", drops, dropped);
     }
@@ -154,14 +154,7 @@ impl Diagram<'_> {
             .drawing
             .iter()
             .filter(|it| !it.get("paint-order").is_empty());
-        let drawn = labels.map(|it| {
-            let [x, y] = it.pixels(["x", "y"]);
-            (
-                self.nearest_lane(x),
-                self.rows[&(y - 5)],
-                it.text.to_owned(),
-            )
-        });
+        let drawn = labels.map(|it| (self.locate(it.pixels(["x", "y"])), it.text.to_owned()));
 
         let mut arrivals: BTreeMap<(usize, i64), Vec<String>> = BTreeMap::new();
         for it in self.passages().filter(|it| text(it.end, "event") == "recv") {
@@ -177,63 +170,45 @@ impl Diagram<'_> {
         arrivals.retain(|_, values| !values.is_empty());
         let truth = arrivals.into_iter().map(|((node, at), values)| {
             let all = Some(values.join(" ")).filter(|it| it.len() <= 8);
-            (
-                node,
-                self.ms(at),
-                all.unwrap_or(format!("{} values", values.len())),
-            )
+            let label = all.unwrap_or(format!("{} values", values.len()));
+            ((node, self.ms(at)), label)
         });
         cases.compare("values", drawn.collect(), truth.collect());
     }
 
     fn check_marks(&self, cases: &mut Cases) {
         // Of the marks in one place, the last covers the others.
-        let marks = Vec::from_iter(
-            self.drawing
-                .iter()
-                .filter(|it| it.get("font-weight") == "700"),
-        );
+        let marks = Vec::from_iter(self.select("font-weight", "700"));
         let visible = BTreeMap::from_iter(marks.iter().map(|it| (it.pixels(["x", "y"]), it.text)));
         assert_eq!(visible.len(), marks.len(), "a mark is covered");
 
         // A request that has waited for a restart gets a second mark.
-        let never_killed = |node: &usize| self.facts.times_of(&["kill"], *node).is_empty();
+        let never_killed = |(node, _): &(usize, i64)| self.times_of(&["kill"], *node).is_empty();
         let requests = visible.iter().filter(|(_, mark)| **mark == "@");
-        let drawn = requests.map(|([x, y], _)| (self.nearest_lane(*x), self.rows[&(y - 5)]));
+        let drawn = requests.map(|(place, _)| self.locate(*place));
+
         let is_read = |it: &&Line| text(body(it), "type") == "read" && self.is_shown(it);
-        let final_reads = self.facts.run.operations(&["read"]);
-        let own_reads = final_reads
-            .iter()
-            .filter(|it| it.invoke.get("final").is_none())
-            .count();
-        let reads = self
-            .facts
-            .run
-            .events(&["send"])
-            .filter(is_read)
-            .take(own_reads);
-        let truth = self
-            .facts
-            .requests()
-            .chain(reads)
-            .map(|it| (find_node(it, "dest").unwrap(), time(it)));
+        let mut own_reads = self.facts.run.operations(&["read"]);
+        own_reads.retain(|it| it.invoke.get("final").is_none());
+        let reads = self.facts.run.events(&["send"]).filter(is_read);
+        let requests = self.facts.requests().chain(reads.take(own_reads.len()));
+        let truth = requests.map(|it| (find_node(it, "dest").unwrap(), time(it)));
         let truth = BTreeSet::from_iter(truth)
             .into_iter()
             .map(|(node, at)| (node, self.ms(at)));
         cases.compare(
             "requests",
-            drawn.filter(|it| never_killed(&it.0)).collect(),
-            truth.filter(|it| never_killed(&it.0)).collect(),
+            drawn.filter(never_killed).collect(),
+            truth.filter(never_killed).collect(),
         );
     }
 
     fn check_faults(&self, cases: &mut Cases) {
         let mut outages = Vec::new();
         for node in 0..self.facts.nodes {
-            let starts = self.facts.times_of(&["start"], node);
-            for (index, kill) in self.facts.times_of(&["kill"], node).into_iter().enumerate() {
-                let end = starts.get(index).map_or(NEVER, |at| self.ms(*at));
-                outages.push((node, self.ms(kill), end));
+            let starts = self.times_of(&["start"], node);
+            for (index, kill) in self.times_of(&["kill"], node).into_iter().enumerate() {
+                outages.push((node, kill, starts.get(index).copied().unwrap_or(NEVER)));
             }
         }
         outages.retain(|(_, start, end)| start < end);
@@ -271,15 +246,10 @@ impl Diagram<'_> {
         }
 
         // A kill ends a batch. After that, the times above no longer hold.
-        let first_kill = self.facts.run.events(&["kill"]).next();
-        let first_kill = first_kill.map_or(NEVER, |it| self.ms(time(it)));
+        let first_kill = self.facts.run.times(&["kill"]).next();
+        let first_kill = first_kill.map_or(NEVER, |at| self.ms(at));
         for &(node, start, end) in &bars {
-            let kills = Vec::from_iter(
-                self.facts
-                    .times_of(&["kill"], node)
-                    .into_iter()
-                    .map(|at| self.ms(at)),
-            );
+            let kills = self.times_of(&["kill"], node);
             assert!(
                 !kills.iter().any(|at| start < *at && *at < end),
                 "n{node}'s batch outlives it"
@@ -291,6 +261,7 @@ impl Diagram<'_> {
                     .iter()
                     .any(|((src, ..), at)| (*src, *at) == (node, end));
                 assert!(is_flush, "n{node} sends nothing new at {end} ms");
+                cases.count("a batch of the full node", true);
             }
             if program == Node::Star && start > first_kill && !kills.contains(&end) {
                 assert!(
@@ -299,10 +270,6 @@ impl Diagram<'_> {
                 );
                 cases.count("a star's batch after a kill", true);
             }
-            cases.count(
-                "a batch of the full node",
-                program == Node::Full && end < first_kill,
-            );
         }
 
         // The star has a batch for each leaf. Those that start together share a bar.
@@ -311,11 +278,9 @@ impl Diagram<'_> {
             let start = flushes.entry((src, dest, at)).or_insert(NEVER);
             *start = got.get(&(src, value)).map_or(*start, |got| *got.min(start));
         }
+        flushes.retain(|(.., end), start| end - *start >= 5);
         let mut batches = BTreeMap::new();
-        for ((node, _, end), start) in flushes
-            .into_iter()
-            .filter(|((.., end), start)| end - start >= 5)
-        {
+        for ((node, _, end), start) in flushes {
             let last = batches.entry((node, start)).or_insert(end);
             *last = end.max(*last);
         }

@@ -13,7 +13,7 @@ use hubcast::json::Json;
 
 use crate::processes::{empty_dir, run_command, testbed, trace_story};
 use crate::random::Random;
-use crate::recording::{Line, Recording, field, int, list, text};
+use crate::recording::{Line, Recording, body, int, party, text, time};
 use crate::story::{Node, Story};
 
 /// How many times a search of CI's size must reach each case.
@@ -169,7 +169,7 @@ impl<'a> Facts<'a> {
             run,
             nodes: int(&run.results, "nodes") as usize,
             has_journal,
-            begin: run.events(&["begin"]).next().map_or(0, time),
+            begin: run.times(&["begin"]).next().unwrap_or(0),
             passages: passages.collect(),
         }
     }
@@ -179,20 +179,6 @@ impl<'a> Facts<'a> {
         let sends = self.run.events(&["send"]);
         sends.filter(|it| is_request(it) && time(it) >= self.begin)
     }
-
-    /// When `node` was killed or started.
-    fn times_of(&self, event: &'static [&str], node: usize) -> Vec<i64> {
-        let has_node = |it: &&Line| list(it, "nodes").contains(&Json::Int(node as i64));
-        self.run.events(event).filter(has_node).map(time).collect()
-    }
-}
-
-fn time(line: &Line) -> i64 {
-    int(line, "t")
-}
-
-fn body(send: &Line) -> &Line {
-    field(field(send, "message"), "body")
 }
 
 fn is_request(send: &Line) -> bool {
@@ -201,8 +187,7 @@ fn is_request(send: &Line) -> bool {
 
 /// The `src` or `dest` of a message, if it is a node.
 fn find_node(send: &Line, end: &str) -> Option<usize> {
-    let name = text(field(send, "message"), end);
-    name.strip_prefix('n')?.parse().ok()
+    party(send, end).strip_prefix('n')?.parse().ok()
 }
 
 fn list_values(send: &Line) -> Vec<i64> {
