@@ -1,6 +1,5 @@
 //! Bad input: each rule of the JSON grammar, mutated messages, and random bytes between valid
 //! messages. None of it may cause a panic or an overflow, or make a node invent values.
 
-mod errors;
 mod json_grammar;
 mod messages;
