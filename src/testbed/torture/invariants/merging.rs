@@ -112,7 +112,7 @@ impl<S: Service> Merging for OrderedService<S> {
 }
 
 /// Checks a workload whose states are merged.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct MergeChecker<W> {
     /// Each node's shared state after its last turn.
     states: Vec<W>,
@@ -194,16 +194,11 @@ impl<W: Merging> MergeChecker<W> {
         let size = plan.first_nodes.unwrap_or(plan.nodes);
         MergeChecker {
             size,
-            owed: BTreeMap::new(),
             states: (0..plan.nodes).map(|_| W::default()).collect(),
             serialised: vec![Vec::new(); plan.nodes],
             voters: Voters::new(size),
-            old_copies: BTreeSet::new(),
             clusters: vec![None; plan.nodes],
-            first_id: None,
-            may_form_new_cluster: false,
-            stale_id: None,
-            has_lost_state: false,
+            ..MergeChecker::default()
         }
     }
 

@@ -561,12 +561,7 @@ impl Plan {
 
         let end = self.heal + self.survivors_limit();
         for (node, start) in self.draw_times_of_death(last, spread_time, rng) {
-            let kill = Kill {
-                nodes: vec![node],
-                disk_seed: rng.next(),
-                ..Kill::default()
-            };
-            self.add_kill(start, end, kill);
+            self.add_kill(start, end, Kill::draw_plain(vec![node], rng));
         }
     }
 

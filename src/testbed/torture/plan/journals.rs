@@ -158,11 +158,7 @@ impl Plan {
         };
         self.add_kill(start, end, wipe);
         if !offline.is_empty() {
-            let kill = Kill {
-                nodes: offline,
-                disk_seed: rng.next(),
-                ..Kill::default()
-            };
+            let kill = Kill::draw_plain(offline, rng);
             self.add_kill(start, (end + draw_ms(rng, 0, 8000)).min(self.heal), kill);
         }
     }
@@ -195,10 +191,8 @@ impl Plan {
         };
 
         let kill = Kill {
-            nodes,
-            disk_seed: rng.next(),
             stale_at: Some(taken_at),
-            ..Kill::default()
+            ..Kill::draw_plain(nodes, rng)
         };
         self.add_kill(start, end, kill);
     }

@@ -261,11 +261,7 @@ impl Plan {
         end: Instant,
         rng: &mut Rng,
     ) {
-        let kill = Kill {
-            nodes: vec![voter],
-            disk_seed: rng.next(),
-            ..Kill::default()
-        };
+        let kill = Kill::draw_plain(vec![voter], rng);
         let restart = (start + draw_ms(rng, 1, 500)).min(end);
 
         match rng.below(8) {

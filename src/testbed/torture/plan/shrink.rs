@@ -18,92 +18,63 @@ pub fn shrink(plan: &Plan, fails: impl Fn(&Plan) -> bool) -> Plan {
 
 /// All plans that differ from `plan` by one change, in the order to try them.
 fn smaller_plans(plan: &Plan) -> Vec<Plan> {
-    let mut candidates = Candidates {
-        original: plan,
-        plans: Vec::new(),
+    let mut plans = Vec::new();
+    let mut add = |change: &dyn Fn(&mut Plan)| {
+        let mut changed = plan.clone();
+        change(&mut changed);
+        if changed != *plan {
+            plans.push(changed);
+        }
     };
-    candidates.add_with_fewer_requests();
-    candidates.add_with_one_event_less();
-    candidates.add_with_fewer_nodes();
-    candidates.add_with_less_trouble();
-    candidates.add_with_one_stream_less();
-    candidates.plans
-}
 
-/// Changed copies of a plan.
-struct Candidates<'a> {
-    original: &'a Plan,
-    plans: Vec<Plan>,
-}
-
-impl Candidates<'_> {
-    /// Adds a copy of the original with this change, unless it makes no difference.
-    fn add(&mut self, change: impl FnOnce(&mut Plan)) {
-        let mut plan = self.original.clone();
-        change(&mut plan);
-        if plan != *self.original {
-            self.plans.push(plan);
+    // Remove each half, each quarter and each eighth of the requests.
+    let requests = plan.requests.len();
+    for parts in [2, 4, 8] {
+        let length = requests.div_ceil(parts);
+        for start in (0..requests).step_by(length.max(1)) {
+            let end = (start + length).min(requests);
+            add(&|plan| drop(plan.requests.drain(start..end)));
         }
     }
 
-    /// Removes each half, each quarter and each eighth of the requests.
-    fn add_with_fewer_requests(&mut self) {
-        let requests = self.original.requests.len();
-        for parts in [2, 4, 8] {
-            let length = requests.div_ceil(parts);
-            for start in (0..requests).step_by(length.max(1)) {
-                let end = (start + length).min(requests);
-                self.add(|plan| drop(plan.requests.drain(start..end)));
-            }
+    for fault in 0..plan.faults.len() {
+        add(&|plan| drop(plan.faults.remove(fault)));
+    }
+    for restart in 0..plan.restarts.len() {
+        add(&|plan| drop(plan.restarts.remove(restart)));
+    }
+    for resize in 0..plan.resizes.len() {
+        add(&|plan| drop(plan.resizes.remove(resize)));
+    }
+
+    // Remove nodes, unless resizes depend on their number.
+    for nodes in [2, plan.nodes / 2, plan.nodes.saturating_sub(1)] {
+        if (1..plan.nodes).contains(&nodes) && plan.first_nodes.is_none() {
+            add(&|plan| keep_nodes(plan, nodes));
         }
     }
 
-    fn add_with_one_event_less(&mut self) {
-        for fault in 0..self.original.faults.len() {
-            self.add(|plan| drop(plan.faults.remove(fault)));
-        }
-        for restart in 0..self.original.restarts.len() {
-            self.add(|plan| drop(plan.restarts.remove(restart)));
-        }
-        for resize in 0..self.original.resizes.len() {
-            self.add(|plan| drop(plan.resizes.remove(resize)));
-        }
+    // Switch off one source of trouble at a time.
+    add(&|plan| plan.network.loss = 0.0);
+    add(&|plan| plan.network.duplicate = 0.0);
+    add(&|plan| plan.reorder = 0.0);
+    add(&|plan| plan.network.latency_dist = Distribution::Constant);
+    add(&|plan| plan.max_stall = Duration::ZERO);
+    add(&|plan| plan.compaction_chance = 0.0);
+    add(&|plan| plan.has_large_state = false);
+    add(&|plan| plan.bandwidth = None);
+    for limit in plan.small_limits.keys() {
+        add(&|plan| plan.small_limits.retain(|other, _| other != limit));
     }
 
-    /// Removes nodes, unless resizes depend on their number.
-    fn add_with_fewer_nodes(&mut self) {
-        let all = self.original.nodes;
-        for nodes in [2, all / 2, all.saturating_sub(1)] {
-            if (1..all).contains(&nodes) && self.original.first_nodes.is_none() {
-                self.add(|plan| keep_nodes(plan, nodes));
-            }
+    // Remove a stream to a single node. Those to all nodes stay: a node with no requests cannot
+    // notice a fault.
+    for (index, stream) in plan.streams.iter().enumerate() {
+        if stream.node.is_some() {
+            add(&|plan| drop(plan.streams.drain(index..=index)));
         }
     }
-
-    /// Switches off one source of trouble at a time.
-    fn add_with_less_trouble(&mut self) {
-        self.add(|plan| plan.network.loss = 0.0);
-        self.add(|plan| plan.network.duplicate = 0.0);
-        self.add(|plan| plan.reorder = 0.0);
-        self.add(|plan| plan.network.latency_dist = Distribution::Constant);
-        self.add(|plan| plan.max_stall = Duration::ZERO);
-        self.add(|plan| plan.compaction_chance = 0.0);
-        self.add(|plan| plan.has_large_state = false);
-        self.add(|plan| plan.bandwidth = None);
-        for limit in self.original.small_limits.keys() {
-            self.add(|plan| plan.small_limits.retain(|other, _| other != limit));
-        }
-    }
-
-    /// Removes a stream to a single node. Those to all nodes stay: a node with no requests cannot
-    /// notice a fault.
-    fn add_with_one_stream_less(&mut self) {
-        for (index, stream) in self.original.streams.iter().enumerate() {
-            if stream.node.is_some() {
-                self.add(|plan| drop(plan.streams.drain(index..=index)));
-            }
-        }
-    }
+    plans
 }
 
 /// Reduces a plan to its first `nodes` nodes. Requests, streams of requests and pauses move from

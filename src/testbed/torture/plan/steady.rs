@@ -245,23 +245,13 @@ impl Plan {
     /// overlap, and one of requests with extreme integers.
     fn draw_extra_streams(&mut self, timeline: &Timeline, write: Call, rng: &mut Rng) {
         if rng.chance(0.6) || self.has_jitter() {
-            self.streams.push(Stream {
-                start: timeline.warmed_up,
-                interval: self.overlapping_interval(timeline),
-                count: 90,
-                node: Some(self.draw_stream_node(rng)),
-                call: write,
-            });
+            let interval = self.overlapping_interval(timeline);
+            self.draw_stream(90, write, timeline.warmed_up, interval, rng);
         }
 
         if rng.chance(0.5) {
-            self.streams.push(Stream {
-                start: Instant::ZERO,
-                interval: timeline.gap / 2,
-                count: 2 * WINDOW_REQUESTS,
-                node: Some(self.draw_stream_node(rng)),
-                call: Call::Edge,
-            });
+            let count = 2 * WINDOW_REQUESTS;
+            self.draw_stream(count, Call::Edge, Instant::ZERO, timeline.gap / 2, rng);
         }
     }
 
@@ -276,43 +266,40 @@ impl Plan {
         // Writes in the middle of the fault, when they may pile up in the node's queues. They
         // overlap: each is sent before the reply to the previous one can arrive.
         let fault_length = timeline.fault_end - timeline.fault_start;
-        self.streams.push(Stream {
-            start: timeline.fault_start + fault_length / 2,
-            interval: self.overlapping_interval(timeline),
-            count: 100,
-            node: Some(self.draw_stream_node(rng)),
-            call: write,
-        });
+        let start = timeline.fault_start + fault_length / 2;
+        self.draw_stream(100, write, start, self.overlapping_interval(timeline), rng);
 
         // Many reads that arrive all at once.
         if rng.chance(0.5) {
-            self.streams.push(Stream {
-                start: timeline.warmed_up,
-                interval: Duration::ZERO,
-                count: 100,
-                node: Some(self.draw_stream_node(rng)),
-                call: Call::Read,
-            });
+            self.draw_stream(100, Call::Read, timeline.warmed_up, Duration::ZERO, rng);
         }
 
         // One transaction whose reply would exceed the maximum length of a message.
         let has_transactions = self.entry().consistency.is_some();
         if has_transactions && rng.chance(0.15) {
-            self.streams.push(Stream {
-                start: load_end,
-                interval: Duration::ZERO,
-                count: 1,
-                node: Some(self.draw_stream_node(rng)),
-                call: Call::HugeRead,
-            });
+            self.draw_stream(1, Call::HugeRead, load_end, Duration::ZERO, rng);
         }
     }
 
-    /// Draws a stream's node. It is usually the last, which is the most likely to be a non-voter.
-    fn draw_stream_node(&self, rng: &mut Rng) -> usize {
+    /// Adds a stream of `count` calls to a random node. That is usually the last, which is the most
+    /// likely to be a non-voter.
+    fn draw_stream(
+        &mut self,
+        count: u32,
+        call: Call,
+        start: Instant,
+        interval: Duration,
+        rng: &mut Rng,
+    ) {
         let random_node = self.draw_node(rng);
         let last = self.nodes - 1;
-        pick(rng, &[random_node, last, last])
+        self.streams.push(Stream {
+            start,
+            interval,
+            count,
+            node: Some(pick(rng, &[random_node, last, last])),
+            call,
+        });
     }
 
     fn has_jitter(&self) -> bool {

@@ -552,16 +552,13 @@ impl Clients {
         let mut verdict = self.load.verdict();
         // Maelstrom fails runs where almost nothing happens, but torture generates some on purpose.
         verdict.problems.ignore_inconclusive();
+        let misordered = self.write_order.as_ref().and_then(|it| it.problem.clone());
         let problems: Vec<String> = verdict
             .problems
             .select(Rule::STRICT)
             .into_iter()
             .chain(verdict.undecided)
-            .chain(
-                self.write_order
-                    .iter()
-                    .flat_map(|order| order.problem.clone()),
-            )
+            .chain(misordered)
             .take(MAX_PROBLEMS)
             .collect();
         if problems.is_empty() {

@@ -6,7 +6,6 @@
 use hubcast::consensus::MAX_VOTERS;
 
 use super::{Planned, Run};
-use crate::nodes::cluster;
 use crate::torture::plan::{Kill, is_majority};
 use crate::torture::statistics::Counter;
 use crate::torture::violation::Violation;
@@ -31,10 +30,7 @@ impl Run<'_> {
     }
 
     /// Whether a message to `node` may have been sent with a node list other than the receiver's.
-    pub(super) fn may_have_other_list(&self, node: usize, sender: &str) -> bool {
-        let Some(sender) = cluster::index(sender) else {
-            return false;
-        };
+    pub(super) fn may_have_other_list(&self, node: usize, sender: usize) -> bool {
         let differs = |list: usize| list != self.lists[node];
         differs(self.lists[sender]) || self.former_lists[sender].is_some_and(differs)
     }

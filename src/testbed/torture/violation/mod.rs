@@ -26,8 +26,6 @@ pub enum RunError {
     Panicked,
 }
 
-impl std::error::Error for RunError {}
-
 /// A promise that the nodes have broken. Each variant's comment states the promise.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Violation {
@@ -247,8 +245,6 @@ pub enum Violation {
         bound: usize,
     },
 }
-
-impl std::error::Error for Violation {}
 
 /// What keeps a cluster from counting as converged.
 #[derive(Clone, Debug, PartialEq)]
