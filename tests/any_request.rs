@@ -70,8 +70,8 @@ fn run(node: &[&str], input: &[u8]) -> String {
 /// Returns a random value in its canonical spelling and in a random one.
 fn draw_value(random: &mut Random, depth: usize) -> [String; 2] {
     if depth == 0 || random.chance(40) {
-        let spellings = SCALARS[random.below(SCALARS.len())];
-        return [spellings[0], spellings[random.below(2)]].map(String::from);
+        let spellings = random.pick(SCALARS);
+        return [spellings[0], random.pick(&spellings)].map(String::from);
     }
 
     let [a, any_a] = draw_value(random, depth - 1);
@@ -115,11 +115,11 @@ impl Script {
             script.values.insert(canonical);
 
             if random.chance(20) {
-                let (body, code) = REFUSED[random.below(REFUSED.len())];
+                let (body, code) = random.pick(REFUSED);
                 script.request(body, Some(code));
             }
             if random.chance(20) {
-                script.input.extend(IGNORED[random.below(IGNORED.len())]);
+                script.input.extend(random.pick(IGNORED));
                 script.input.push(b'\n');
             }
         }

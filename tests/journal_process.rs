@@ -113,9 +113,7 @@ struct Restarted {
 impl Restarted {
     fn epoch(&self) -> u64 {
         let restored = find_event(&self.log, "restored");
-        let epoch = restored
-            .split(' ')
-            .find_map(|field| field.strip_prefix("epoch="));
+        let epoch = restored.after(" epoch=").split(' ').next();
         epoch.unwrap().parse().unwrap()
     }
 }
@@ -353,9 +351,8 @@ fn rejects_a_journal_from_another_node() {
 #[test]
 fn rejects_a_journal_from_another_workload_and_names_both() {
     let dir = DataDir::new("workload");
-    let mut first = hubcast(&["--workload", "unique-ids", "--data-dir"]);
     let requests = init("n1") + &request(1, r#""type":"generate""#);
-    let output = run_with_input(first.arg(&dir.0), requests);
+    let output = run_with_input(dir.node().args(["--workload", "unique-ids"]), requests);
     output.stdout.assert_contains("generate_ok");
     let reason = dir.expect_rejection("n1");
     let expected = "n1.journal, line 1: this journal is for the unique-ids workload, but the node \

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::pages::{code_blocks, find_files, lesson, read};
+use crate::pages::{chapters, code_blocks, find_files, read, reference};
 
 /// Prefixes that identify a command in prose. In an `sh` block, every line is a command.
 const PROGRAMS: [&str; 5] = ["./run.sh ", "hubcast ", "testbed ", "cargo ", "git "];
@@ -26,16 +26,13 @@ fn find_command(line: &str) -> Option<&str> {
 /// Interactive zsh would treat the comment as extra arguments.
 #[test]
 fn no_command_ends_in_a_comment() {
-    let pages = lesson().into_iter().chain(["README.md".into()]);
     let (mut commands, mut comments) = (0, BTreeSet::new());
-    for path in pages {
+    for path in [chapters(), reference()].concat() {
         let text = read(&path);
-        for block in code_blocks(&text) {
-            if block.language == "sh" {
-                commands += block.lines.len();
-                let lines = block.lines.iter().filter(|line| has_comment(line));
-                comments.extend(lines.map(|line| format!("{path}: {line}")));
-            }
+        for block in code_blocks(&text).iter().filter(|it| it.language == "sh") {
+            commands += block.lines.len();
+            let lines = block.lines.iter().filter(|line| has_comment(line));
+            comments.extend(lines.map(|line| format!("{path}: {line}")));
         }
     }
     assert!(commands > 60, "expected over 60 commands, got {commands}");

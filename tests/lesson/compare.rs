@@ -134,13 +134,10 @@ pub fn correct(lines: &mut Vec<String>, matches: Vec<Match>) {
 
 /// Returns the percentage of words that two sentences share.
 fn similarity(one: &str, other: &str) -> usize {
-    let words = |text: &str| -> Vec<String> {
-        text.split_whitespace()
-            .filter(|word| number(word).is_none())
-            .map(str::to_owned)
-            .collect()
-    };
-    let (one, mut other) = (words(one), words(other));
+    let [one, mut other] = [one, other].map(|text| {
+        let words = text.split_whitespace();
+        Vec::from_iter(words.filter(|word| number(word).is_none()))
+    });
     let count = one.len().max(other.len()).max(1);
     let mut common = 0;
     for word in one {
@@ -164,18 +161,16 @@ fn is_same(shown: &str, printed: &str, tolerance: Tolerance) -> bool {
     if tolerance == Tolerance::Nothing {
         return shown == printed;
     }
-    let words = |text: &str| -> Vec<String> {
+    let [shown, printed] = [shown, printed].map(|text| {
         // How long a node held a value, and which values are lost, depend on the machine.
         let end = match tolerance {
             Tolerance::Times => text.find(" (held for "),
             _ => text.find(" lost: "),
         };
-        let text = &text[..end.unwrap_or(text.len())];
-        text.split_whitespace().map(str::to_owned).collect()
-    };
-    let (shown, printed) = (words(shown), words(printed));
+        Vec::from_iter(text[..end.unwrap_or(text.len())].split_whitespace())
+    });
     let is_same_word = |index: usize| {
-        let (one, other) = (&shown[index], &printed[index]);
+        let (one, other) = (shown[index], printed[index]);
         let (Some(expected), Some(found)) = (number(one), number(other)) else {
             // Message contents depend on the machine too.
             let is_json = |word: &str| tolerance == Tolerance::Figures && word.starts_with('{');

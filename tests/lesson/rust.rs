@@ -11,6 +11,7 @@ use crate::processes::files::list_visible;
 use crate::processes::{
     broadcast, empty_dir, init, installed, output, read_request, run_command, run_with_input, shell,
 };
+use crate::text::Text;
 
 /// Returns the lesson's `rustc` command, with warnings as errors and these options.
 pub fn compiler(options: &[&str]) -> Command {
@@ -21,7 +22,7 @@ pub fn compiler(options: &[&str]) -> Command {
 }
 
 /// Returns a new directory with the files that a reader gets.
-fn write_examples(name: &str) -> PathBuf {
+pub fn write_examples(name: &str) -> PathBuf {
     let dir = empty_dir(&format!("examples/{name}"));
     run_command(0, installed(&dir, "examples ."));
     dir
@@ -76,8 +77,7 @@ fn a_misspelt_key_is_blamed_on_the_readers_line() {
 
         let node = Command::new(dir.join("mine"));
         let stderr = run_with_input(node, format!("{init}\n{delta}\n")).stderr;
-        let expected = format!("panicked at mine.rs:{line}:");
-        assert!(stderr.contains(&expected), "{expected} is not in {stderr}");
+        stderr.assert_contains(&format!("panicked at mine.rs:{line}:"));
     }
 }
 
@@ -163,11 +163,7 @@ fn check_shell_blocks(name: &str) -> usize {
         // One node overflows its stack, and needn't leave a core file.
         let script = format!("ulimit -c 0; exec 2>&1\n{}", commands.lines.join("\n"));
         let printed = output(shell(&script, "sh").current_dir(&dir)).stdout;
-        let expected = shown.lines.join("\n");
-        assert!(
-            printed.contains(&expected),
-            "the page shows:\n{expected}\nbut the commands print:\n{printed}"
-        );
+        printed.assert_contains(&shown.lines.join("\n"));
         count += 1;
     }
     count

@@ -1,4 +1,4 @@
-//! Assertions about text. A failure shows both the expected part and the whole text.
+//! Assertions about text, and ways to find its parts. A failure shows both the expected part and the whole text.
 
 #![allow(dead_code)] // No test file needs all of them.
 
@@ -6,6 +6,21 @@ pub trait Text: AsRef<str> {
     /// The text with single spaces between its words, so that line wrapping does not matter.
     fn unwrapped(&self) -> String {
         Vec::from_iter(self.as_ref().split_whitespace()).join(" ")
+    }
+
+    /// All that follows the first `start`.
+    #[track_caller]
+    fn after(&self, start: &str) -> &str {
+        self.assert_contains(start);
+        self.as_ref().split_once(start).unwrap().1
+    }
+
+    /// The text between the first `start` and the next `end`.
+    #[track_caller]
+    fn between(&self, start: &str, end: &str) -> &str {
+        let rest = self.after(start);
+        rest.assert_contains(end);
+        rest.split_once(end).unwrap().0
     }
 
     #[track_caller]
@@ -25,6 +40,21 @@ pub trait Text: AsRef<str> {
     fn assert_lacks(&self, part: &str) {
         let text = self.as_ref();
         assert!(!text.contains(part), "expected no {part:?} in:\n{text}");
+    }
+
+    #[track_caller]
+    fn assert_count(&self, part: &str, count: usize) {
+        let text = self.as_ref();
+        let found = text.matches(part).count();
+        assert_eq!(found, count, "wrong number of {part:?} in:\n{text}");
+    }
+
+    #[track_caller]
+    fn assert_each_line(&self, is_right: impl Fn(&str) -> bool) {
+        let text = self.as_ref();
+        for line in text.lines() {
+            assert!(is_right(line), "unexpected line {line:?} in:\n{text}");
+        }
     }
 
     #[track_caller]

@@ -103,9 +103,8 @@ fn another_program_gets_no_sigquit_but_its_repeated_error_is_quoted() {
         for i in 1 2 3 4 5 6; do echo "cannot encode $i" >&2; done
         has_replied=yes body='"type":"echo_ok","echo":"wrong"' ;;"#,
     );
-    let node = write_node("not-go", &format!("trap 'echo SIGQUIT >&2' QUIT\n{hangs}"));
-    let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
-    let stdout = run(1, "not-go", &args).stdout;
+    let script = format!("trap 'echo SIGQUIT >&2' QUIT\n{hangs}");
+    let stdout = run_script(1, "not-go", &script, &format!("{TEST_ECHO} --rate 20")).stdout;
     stdout.assert_contains("n0 logged 6 errors like this: cannot encode 1\n");
     read("not-go/target/runs/test-echo/node-logs/n0.log").assert_lacks("SIGQUIT");
 }
@@ -116,9 +115,8 @@ fn a_panic_that_the_process_survives_is_quoted_whatever_the_verdict() {
     let wrong = shell_node(r#"*) body='"type":"echo_ok","echo":"wrong"' ;;"#);
 
     for (status, node) in [(0, echo_node()), (1, wrong)] {
-        let node = write_node("survives", &format!("{panic}\n{node}"));
-        let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
-        let stdout = run(status, "survives", &args).stdout;
+        let args = format!("{TEST_ECHO} --rate 20");
+        let stdout = run_script(status, "survives", &format!("{panic}\n{node}"), &args).stdout;
         stdout.assert_contains("n0 logged an uncaught error: panic: no peers (at a.rs:3)\n");
     }
 }
@@ -146,7 +144,7 @@ fn a_starved_testbed_does_not_blame_the_node() {
     );
     let node = write_node("starved", &node);
     let dir = empty_dir("starved");
-    let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
+    let args = format!("{TEST_ECHO} --rate 20 --bin {node}");
     let child = spawn_with_pipes(as_job(testbed(&dir, &args)));
     wait_until(|| dir.join("target/runs/test-echo/node-files/busy").exists());
     // Each stop is too short to count as a suspension, which would postpone the timeout.
@@ -192,8 +190,8 @@ fn a_death_is_excused_only_if_the_machine_rejected_a_write() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_node_that_reads_nothing_is_told_only_that() {
-    let args = format!("challenges 1 --bin {}", write_node("no-loop", "exit 0"));
-    let screen = run(1, "no-loop", &args).printed().unwrapped();
+    let exited = run_script(1, "no-loop", "exit 0", "challenges 1");
+    let screen = exited.printed().unwrapped();
     screen.assert_contains("it read nothing from its stdin");
     screen.assert_lacks("&");
 }

@@ -47,10 +47,7 @@ fn start_playing(dir: &Path, args: &str) -> String {
 
 /// The arguments of the command in a field of a report's data.
 fn find_command<'a>(report: &'a str, field: &str) -> &'a str {
-    let (_, rest) = report
-        .split_once(&format!(r#""{field}":"testbed "#))
-        .expect(field);
-    rest.split('"').next().unwrap()
+    report.between(&format!(r#""{field}":"testbed "#), "\"")
 }
 
 #[test]

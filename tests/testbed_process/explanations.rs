@@ -72,7 +72,7 @@ fn a_failure_quotes_a_log_in_any_language_unless_it_is_routine() {
         let node = shell_node(r#"*) body='"type":"echo_ok","echo":"wrong"' ;;"#);
         let node = write_node(name, &format!("{start}\n{node}"));
         let args = ECHO.replace("my.sh", &node);
-        let stdout = run_command(1, testbed(&empty_dir(name), &args)).stdout;
+        let stdout = crate::run(1, name, &args).stdout;
 
         text::assert_verdict_in_view(&stdout, 50);
         stdout
@@ -101,13 +101,8 @@ fn a_long_crash_log_is_bounded() {
 
 #[test]
 fn backtraces_are_left_to_the_user() {
-    let dir = empty_dir("backtraces");
-    write_program(
-        &dir.join("my.sh"),
-        "#!/bin/sh\necho \"[$RUST_BACKTRACE]\" >&2\n",
-    );
-    let command = testbed(&dir, ECHO);
-    output(command).stderr.assert_contains("it last logged: []");
+    let script = r#"echo "[$RUST_BACKTRACE]" >&2"#;
+    fail_with_script(&empty_dir("backtraces"), script, ECHO).assert_contains("it last logged: []");
 }
 
 /// Only Linux shows what a process is doing.
@@ -125,9 +120,9 @@ fn a_node_that_computes_through_init_is_called_slow() {
 #[ignore = "slow: ./run.sh test-long"]
 fn a_run_that_only_misses_a_limit_quotes_no_log() {
     let flood = quote(env!("CARGO_BIN_EXE_flood"));
-    let node = write_node("limit-log", &format!("echo 'no cache' >&2; exec {flood}"));
-    let args = format!("efficient --topology line --time-limit 4 --quiet 4 --verbose --bin {node}");
-    let stdout = run(1, "limit-log", &args).stdout;
+    let script = format!("echo 'no cache' >&2; exec {flood}");
+    let args = "efficient --topology line --time-limit 4 --quiet 4 --verbose";
+    let stdout = run_script(1, "limit-log", &script, args).stdout;
     stdout.unwrapped().assert_contains("median latency of ");
     stdout.assert_lacks("no cache");
 }
@@ -141,23 +136,20 @@ fn a_huge_reply_cannot_flood_the_screen() {
         ("unique-ids", r#""type":"generate_ok","id":"HUGE""#),
     ] {
         let body = fields.replace("HUGE", &"word ".repeat(1000));
-        let node = write_node("huge", &shell_node(&format!("*) body='{body}' ;;")));
+        let node = shell_node(&format!("*) body='{body}' ;;"));
         // With two clients, the node repeats its id however slow it is.
-        let load = "--node-count 1 --concurrency 2n --time-limit 1";
-        let args = format!("test -w {workload} {load} --bin {node}");
-        let stdout = run_command(1, testbed(&empty_dir("huge"), &args)).stdout;
+        let args = format!("test -w {workload} --node-count 1 --concurrency 2n --time-limit 1");
+        let stdout = run_script(1, "huge", &node, &args).stdout;
         text::assert_verdict_in_view(&stdout, 50);
     }
 }
 
 #[test]
 fn a_death_in_a_story_has_its_time() {
-    let node = write_node("timed-death", &shell_node("*) exit 3 ;;"));
     let story = "nodes 1\n1000 add n0 1\n60000 end";
-    let command = trace_story(&empty_dir("timed-death"), story, &format!("--bin {node}"));
-    run_command(1, command)
-        .stderr
-        .assert_contains("n0 died at ");
+    let command = trace_script("timed-death", &shell_node("*) exit 3 ;;"), story);
+    let stderr = run_command(1, command).stderr;
+    stderr.assert_contains("n0 died at ");
 }
 
 #[test]
@@ -171,17 +163,11 @@ fn a_storys_verdict_leads_with_its_wrong_sum_and_ignores_its_traffic() {
         "{{ {}\n}} | while read -r line; do case $line in {init_twice}",
         shell_node(cases)
     );
-    let args = format!("--bin {}", write_node("two-bugs", &script));
     let story = "nodes 2\nexpect all\n0 add n0 4242\n1000 end";
 
-    let stdout =
-        replay_if_stalled(|| output(trace_story(&empty_dir("two-bugs"), story, &args))).stdout;
-    let (_, verdict) = stdout.split_once("\nFAIL: ").expect(&stdout);
-    verdict
-        .split("init_ok")
-        .next()
-        .unwrap()
-        .assert_contains("4242");
+    let stdout = replay_if_stalled(|| output(trace_script("two-bugs", &script, story))).stdout;
+    let verdict = stdout.after("\nFAIL: ").split("init_ok").next();
+    verdict.unwrap().assert_contains("4242");
     stdout.assert_contains("init_ok");
     stdout.assert_lacks("per operation");
 }

@@ -78,10 +78,8 @@ fn a_jar_is_told_that_it_needs_a_start_script() {
         let command = testbed(&dir, &format!("test -w echo --bin ./{name}"));
         let printed = output(command).printed().unwrapped();
         printed.assert_contains("java -jar");
-        assert!(
-            !printed.contains("chmod") && !printed.contains("#!"),
-            "{printed}"
-        );
+        printed.assert_lacks("chmod");
+        printed.assert_lacks("#!");
     }
 }
 
@@ -94,8 +92,7 @@ fn every_node_with_a_timeout_is_named() {
         echo=${line##*\"echo\":\"}; body="\"type\":\"echo_ok\",\"echo\":\"${echo%%\"*}\"" ;;"#;
     let args = "test -w echo --node-count 2 --rate 4 --time-limit 9";
     let screen = run_node(0, "two-time-out", echo, args);
-    let (_, warnings) = screen.split_once("warning:").unwrap();
-    warnings.assert_contains_all(&["n0", "n1"]);
+    screen.after("warning:").assert_contains_all(&["n0", "n1"]);
 }
 
 #[test]
@@ -103,8 +100,7 @@ fn every_node_with_a_timeout_is_named() {
 fn only_a_body_that_stops_maelstrom_is_said_to() {
     for (body, stops) in [("null", false), ("[]", false), ("7", true)] {
         let cases = format!(r#"*) echo '{{"src":"n0","dest":"c0","body":{body}}}'; continue ;;"#);
-        let test = "test -w echo --node-count 1 --time-limit 1";
-        for (args, is_aborted) in [(test, false), ("challenges 1", true)] {
+        for (args, is_aborted) in [(TEST_ECHO, false), ("challenges 1", true)] {
             let screen = run_node(1, "odd-body", &cases, args);
             assert_eq!(screen.contains("stop reading"), stops, "{screen}");
             assert_eq!(screen.contains("aborted"), is_aborted, "{screen}");
@@ -162,12 +158,6 @@ fn an_unsupported_cas_is_not_put_down_to_chance() {
 fn an_init_ok_to_a_peer_is_mentioned_even_without_in_reply_to() {
     let node =
         r#"read -r line; echo '{"src":"n0","dest":"n0","body":{"type":"init_ok"}}'; cat >&2"#;
-    let args = format!(
-        "test -w echo --node-count 1 --bin {}",
-        write_node("peer-ok", node)
-    );
-    run(1, "peer-ok", &args)
-        .printed()
-        .unwrapped()
-        .assert_contains("sent its init_ok to n0");
+    let screen = run_script(1, "peer-ok", node, "test -w echo --node-count 1").printed();
+    screen.unwrapped().assert_contains("sent its init_ok to n0");
 }

@@ -10,8 +10,8 @@ type Launcher = fn(&Path, &str) -> Command;
 const LAUNCHERS: [(&str, Launcher); 2] = [("testbed", testbed), ("hubcast", installed)];
 
 /// The front page of the server that `command` starts.
-fn fetch_index(command: Command) -> String {
-    let server = Server::start(command);
+fn fetch_index(mut command: Command) -> String {
+    let server = Server::start(command.env("BROWSER", "true"));
     let mut stream = TcpStream::connect(&server.address).unwrap();
     write!(stream, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
     let mut page = String::new();
@@ -20,9 +20,7 @@ fn fetch_index(command: Command) -> String {
 }
 
 fn fetch_rows(dir: &Path, launch: Launcher) -> Vec<String> {
-    let mut command = launch(dir, "serve -p 0");
-    command.env("BROWSER", "true");
-    let page = fetch_index(command);
+    let page = fetch_index(launch(dir, "serve -p 0"));
     page.split("<tr><td").skip(1).map(String::from).collect()
 }
 
@@ -80,8 +78,6 @@ fn a_rejected_command_leaves_the_previous_entry_alone() {
 #[test]
 fn an_empty_list_suggests_the_program_that_the_user_typed() {
     let mut command = testbed(&empty_dir("index-empty"), "serve -p 0");
-    command
-        .env("RUN_SH", "../src/run.sh")
-        .env("BROWSER", "true");
+    command.env("RUN_SH", "../src/run.sh");
     fetch_index(command).assert_contains_all(&["target/runs/", ">../src/run.sh test -w echo<"]);
 }

@@ -12,15 +12,9 @@ fn report(name: &str, command: &str) -> String {
         body='"type":"add_ok"' ;;
         *) body='"type":"read_ok","value":0' ;;"#
     ));
-    let node = write_node(name, &node);
 
     let options = "--node-count 1 --time-limit 2 --rate 20 --quiet 8 --availability total";
-    run(
-        1,
-        name,
-        &format!("test -w g-counter {options} --bin {node}"),
-    )
-    .stdout
+    run_script(1, name, &node, &format!("test -w g-counter {options}")).stdout
 }
 
 #[test]

@@ -56,13 +56,13 @@ fn reports_a_crashed_or_missing_maelstrom() {
     let stderr = run_on_stub(1, "no-results", "efficient", script).stderr;
     stderr.assert_contains("produced no results (exit status: 255)");
     stderr.assert_contains("No such workload");
-    let mut command = testbed(&empty_dir("no-results"), "efficient --bin hubcast");
+
+    let dir = empty_dir("no-results");
+    let mut command = testbed(&dir, "efficient --bin hubcast");
     let stderr = output(command.env("MAELSTROM", "maelstrom/maelstrom")).stderr;
     stderr.assert_contains("cannot use MAELSTROM=maelstrom/maelstrom (");
-    let mut command = testbed(
-        &empty_dir("no-results"),
-        "efficient --maelstrom --bin hubcast",
-    );
+
+    let mut command = testbed(&dir, "efficient --maelstrom --bin hubcast");
     let stderr = run_command(1, command.env("PATH", "/nowhere")).stderr;
     stderr.assert_contains("Maelstrom was not found: unpack");
 }
@@ -144,9 +144,8 @@ mkdir -p "$data"; echo value > "$data/n0.journal""#;
     for _ in 0..2 {
         let mut command = testbed(&directory, "crash --maelstrom");
         run_command(0, command.env("MAELSTROM", &script));
-        assert!(
-            !read("maelstrom-journals/target/runs/maelstrom/node-files/data/n0.journal").is_empty()
-        );
+        let journal = read("maelstrom-journals/target/runs/maelstrom/node-files/data/n0.journal");
+        assert!(!journal.is_empty());
     }
 }
 
@@ -166,12 +165,9 @@ printf '\377\n'"#;
 #[test]
 fn nodes_without_a_client_are_initialised_but_get_no_operations() {
     for workload in ["echo", "broadcast", "g-counter", "kafka", "txn-list-append"] {
-        let args = "--virtual --node-count 3 --concurrency 2 --latency 10 --time-limit 4";
-        run(
-            0,
-            "few-clients",
-            &format!("test -w {workload} {args} --bin hubcast"),
-        );
+        let options = "--virtual --node-count 3 --concurrency 2 --latency 10 --time-limit 4";
+        let args = format!("test -w {workload} {options} --bin hubcast");
+        run(0, "few-clients", &args);
         let file = |name| read(&format!("few-clients/target/runs/test-{workload}/{name}"));
         file("messages.jsonl").assert_contains(r#""node_id":"n2""#);
         let history = file("history.jsonl");
@@ -200,11 +196,10 @@ fn the_maelstrom_variable_may_point_to_hubcast_itself() {
         command.env("MAELSTROM", env!("CARGO_BIN_EXE_hubcast"));
         run_command(status, command)
     };
-    let real_time = "test -w echo --node-count 1 --time-limit 1";
-    for args in ["test -w echo --virtual --time-limit 1", real_time] {
+    for args in ["test -w echo --virtual --time-limit 1", TEST_ECHO] {
         run(0, args).stdout.assert_lacks("on Maelstrom");
     }
-    let stderr = run(1, &format!("{real_time} --maelstrom")).stderr;
+    let stderr = run(1, &format!("{TEST_ECHO} --maelstrom")).stderr;
     stderr.assert_contains("is hubcast itself");
 }
 
@@ -217,18 +212,12 @@ fn a_virtual_run_ignores_the_maelstrom_variable() {
 #[test]
 fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
     let dir = empty_dir("link");
-    let link = dir.join("maelstrom");
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_hubcast"), &link).unwrap();
-    let mut command = clean_command(&link);
     let args = "test -w broadcast --virtual --node-count 5 --rate 10 --time-limit 2 --bin hubcast";
-    command.args(args.split(' ')).current_dir(&dir);
-    let stdout = run_command(0, command).stdout;
+    let stdout = run_command(0, linked(&dir, "maelstrom", args)).stdout;
     stdout.assert_ends_with("Everything looks good! ヽ(‘ー`)ノ\n");
     let results = read("link/store/latest/results.edn");
     stdout.assert_contains(&format!("\n{results}\n\nEverything"));
-    let announcement = "] jepsen results - jepsen.store Wrote ";
-    let (_, rest) = stdout.split_once(announcement).expect(&stdout);
-    let path = rest.lines().next().unwrap();
+    let path = stdout.between("] jepsen results - jepsen.store Wrote ", "\n");
     path.assert_lacks("latest");
     assert_eq!(fs::read_to_string(dir.join(path)).unwrap(), results);
     for run in ["latest", "current", "broadcast/latest"] {
@@ -265,13 +254,12 @@ fn jepsen_log_and_history_txt_have_the_operations_and_the_faults() {
 #[test]
 fn an_aborted_run_leaves_its_verdict_and_its_operations_so_far() {
     let cases = r#"*'"topology"'*) body='"type":"topology_ok"' ;; *) echo oops >&2; exit 3 ;;"#;
-    let node = write_node("dying", &shell_node(cases));
     for (args, run) in [
         ("test -w broadcast --node-count 1", "test-broadcast"),
         ("efficient --node-count 1", "efficient"),
         ("challenges 3a", "challenges/3a"),
     ] {
-        crate::run(1, "died", &format!("{args} --bin {node}"));
+        run_script(1, "died", &shell_node(cases), args);
         let file = |name| read(&format!("died/target/runs/{run}/{name}"));
 
         let results = file("results.json");
@@ -292,15 +280,11 @@ fn an_aborted_run_leaves_its_verdict_and_its_operations_so_far() {
     }
 }
 
-/// Runs `test -w WORKLOAD` on one shell node with these `cases`. Returns a reader of the run's files.
-fn run_shell_node(status: i32, name: &str, workload: &str, cases: &str) -> impl Fn(&str) -> String {
-    let node = write_node(name, &shell_node(cases));
-    let args = "--node-count 1 --time-limit 1 --rate 50 --quiet 0";
-    run(
-        status,
-        name,
-        &format!("test -w {workload} {args} --bin {node}"),
-    );
+/// Runs `test -w WORKLOAD` on one shell node with these `cases`, which must fail. Returns a reader
+/// of the run's files.
+fn run_shell_node(name: &str, workload: &str, cases: &str) -> impl Fn(&str) -> String {
+    let args = format!("test -w {workload} --node-count 1 --time-limit 1 --rate 50 --quiet 0");
+    run_script(1, name, &shell_node(cases), &args);
 
     let dir = format!("{name}/target/runs/test-{workload}");
     move |file| read(&format!("{dir}/{file}"))
@@ -321,7 +305,7 @@ fn the_history_and_the_results_agree_on_each_outcome() {
             *'"add"'*) body='"type":"add_ok"' ;;
             *) body='{reply}' ;;"#
         );
-        let file = run_shell_node(1, "outcomes", workload, &cases);
+        let file = run_shell_node("outcomes", workload, &cases);
 
         let history = file("history.txt");
         history.assert_contains(&format!("\t:{outcome}\t:read\t"));
@@ -335,7 +319,7 @@ fn the_history_and_the_results_agree_on_each_outcome() {
 #[test]
 fn a_counters_errors_are_its_impossible_final_reads() {
     let cases = r#"*'"add"'*) body='"type":"add_ok"' ;; *) body='"type":"read_ok","value":-1' ;;"#;
-    let file = run_shell_node(1, "counter-errors", "g-counter", cases);
+    let file = run_shell_node("counter-errors", "g-counter", cases);
 
     let history = file("history.edn");
     let last = history.lines().last().unwrap();
@@ -350,21 +334,15 @@ fn final_reads_are_marked_where_maelstrom_marks_them() {
         let args =
             format!("test -w {workload} --virtual --node-count 2 --time-limit 2 --bin hubcast");
         run(0, "final-reads", &args);
-        let history = read(&format!(
-            "final-reads/target/runs/test-{workload}/history.edn"
-        ));
-        assert_eq!(
-            history.matches(":final? true").count(),
-            marked_ops,
-            "in {workload}"
-        );
+        let path = format!("final-reads/target/runs/test-{workload}/history.edn");
+        read(&path).assert_count(":final? true", marked_ops);
     }
 }
 
 #[test]
 fn an_errors_text_stays_on_one_line_without_terminal_escapes() {
     let cases = r#"*) body='"type":"error","code":13,"text":"\u001b[1mno\u001b[m\r\n\tluck"' ;;"#;
-    let file = run_shell_node(1, "error-text", "echo", cases);
+    let file = run_shell_node("error-text", "echo", cases);
 
     for name in ["history.txt", "history.edn", "jepsen.log"] {
         file(name).assert_contains(r#"[:crash "no\n\tluck"]"#);

@@ -85,6 +85,29 @@ fn write_node(name: &str, text: &str) -> String {
     quote(write_bin(name, text))
 }
 
+/// Like [`run`], with a shell script as the node.
+#[track_caller]
+fn run_script(status: i32, name: &str, script: &str, args: &str) -> Exited {
+    let node = write_node(name, script);
+    run(status, name, &format!("{args} --bin {node}"))
+}
+
+/// Returns the command that traces a story in an empty directory, with a shell script as the node.
+fn trace_script(name: &str, script: &str, story: &str) -> Command {
+    let node = write_node(name, script);
+    trace_story(&empty_dir(name), story, &format!("--bin {node}"))
+}
+
+/// Returns a shell script for a node that acknowledges every `broadcast`, stores nothing, and
+/// handles a read with the shell code `on_read`.
+fn broadcast_node(on_read: &str) -> String {
+    shell_node(&format!(
+        r#"*'"topology"'*) body='"type":"topology_ok"' ;;
+        *'"broadcast"'*) body='"type":"broadcast_ok"' ;;
+        *) {on_read} ;;"#
+    ))
+}
+
 /// Links the testbed and hubcast into `dir`, where a test can put its own `star` or `star-stepper`
 /// next to them. Returns the command `testbed ARGS` for that copy.
 fn testbed_beside(dir: &Path, args: &str) -> Command {
@@ -97,6 +120,12 @@ fn testbed_beside(dir: &Path, args: &str) -> Command {
     let program = clean_command(dir.join("testbed"));
     as_typed(program, "testbed", dir, args)
 }
+
+/// The shell code for a read that returns no values.
+const READS_NOTHING: &str = r#"body='"type":"read_ok","messages":[]'"#;
+
+/// The arguments for a short `echo` run on one node.
+const TEST_ECHO: &str = "test -w echo --node-count 1 --time-limit 1";
 
 /// Options for a short run, with enough quiet time for the last values to spread on a busy machine.
 const SHORT: &str = "--time-limit 1 --latency 1 --quiet 3";

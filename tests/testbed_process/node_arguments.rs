@@ -57,8 +57,7 @@ fn torture_passes_and_repeats_the_arguments() {
 
     assert_received(&dir);
     for label in ["rerun:  testbed trace ", "watch:  testbed play "] {
-        let line = exited.stdout.lines().find(|line| line.starts_with(label));
-        let line = line.unwrap_or_else(|| panic!("expected {label:?} in:\n{}", exited.stdout));
+        let line = exited.stdout.between(&format!("\n{label}"), "\n");
         line.assert_ends_with(&format!(".story {NODE}"));
     }
 }

@@ -56,11 +56,7 @@ fn only_a_run_with_the_same_options_is_shown() {
 #[test]
 fn a_program_is_known_by_its_path_and_arguments() {
     let dir = empty_dir("previous-program");
-    let node = shell_node(
-        r#"*'"topology"'*) body='"type":"topology_ok"' ;;
-        *'"read"'*) body='"type":"read_ok","messages":[]' ;;
-        *) body='"type":"broadcast_ok"' ;;"#,
-    );
+    let node = broadcast_node(READS_NOTHING);
     fs::create_dir(dir.join("other")).unwrap();
     write_script(&dir.join("node"), &node);
     write_script(&dir.join("other/node"), &node);

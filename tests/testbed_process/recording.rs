@@ -2,28 +2,20 @@
 
 use crate::*;
 
-/// A `g-set` node that runs the shell command `BUG` before it acknowledges its first `add`.
-const NODE: &str = r#"#!/bin/sh
-while read -r line; do
-  client=${line#*\"src\":\"}; kind=${line#*\"type\":\"}; id=${line#*\"msg_id\":}; more=
-  kind=${kind%%\"*}
-  [ $kind = read ] && more=',"value":[]'
-  [ $kind = add ] && [ -z "$done" ] && { done=1; BUG; }
-  echo "{\"src\":\"n0\",\"dest\":\"${client%%\"*}\",\"body\":{\"type\":\"${kind}_ok\",\"in_reply_to\":${id%%[,\}]*}$more}}"
-done
-"#;
-
-/// Runs a node with this bug. Returns the `stop-reading` event, and the run's trace on one line.
+/// Runs a `g-set` node that runs the shell command `bug` before it acknowledges its first `add`.
+/// Returns the `stop-reading` event, and the run's trace on one line.
 fn stop_reading(name: &str, bug: &str) -> (String, String) {
-    let dir = empty_dir(name);
-    write_program(&dir.join("node"), &NODE.replace("BUG", bug));
+    let node = shell_node(&format!(
+        r#"*'"add"'*) [ "$done" ] || {{ done=1; {bug}; }}; body='"type":"add_ok"' ;;
+        *) body='"type":"read_ok","value":[]' ;;"#
+    ));
     // With this seed, the first request is an add. A slow node may get no other.
-    let args =
-        "test -w g-set --node-count 1 --time-limit 1 --rate 20 --quiet 0 --seed 2 --bin ./node";
-    run_command(1, testbed(&dir, args));
+    let args = "test -w g-set --node-count 1 --time-limit 1 --rate 20 --quiet 0 --seed 2";
+    run_script(1, name, &node, args);
+
     let messages = read(&format!("{name}/target/runs/test-g-set/messages.jsonl"));
     let event = messages.lines().find(|line| line.contains("stop-reading"));
-    let trace = run_command(0, testbed(&dir, "trace target/runs/test-g-set")).stdout;
+    let trace = run_command(0, testbed(&dir(name), "trace target/runs/test-g-set")).stdout;
     messages.assert_contains("stop-reading");
     (event.unwrap().into(), trace.unwrapped())
 }

@@ -8,12 +8,8 @@ use crate::*;
 
 #[test]
 fn a_small_run_passes_and_writes_its_files() {
-    let stdout = run(
-        0,
-        "small",
-        &format!("efficient --node-count 5 {SHORT} --bin hubcast"),
-    )
-    .stdout;
+    let args = format!("efficient --node-count 5 {SHORT} --bin hubcast");
+    let stdout = run(0, "small", &args).stdout;
     stdout.assert_contains("\nPASS: ");
     stdout.assert_ends_with("\nreport: target/runs/efficient/report.html\n");
     let read = |name: &str| read(&format!("small/target/runs/efficient/{name}"));
@@ -62,8 +58,7 @@ fn reports_the_latency_target_on_slow_nodes_and_networks() {
     let target = |args: &str| {
         let args = format!("efficient --verbose --virtual --node-count 25 --bin hubcast {args}");
         let stdout = run(0, "promise", &args).stdout;
-        let (_, row) = stdout.split_once("\nlatency target").unwrap();
-        row.trim_start().to_owned()
+        stdout.after("\nlatency target").trim_start().to_owned()
     };
     target("").assert_starts_with("400 ms  met\n");
     target("--service-ms 0.5").assert_starts_with(
@@ -184,11 +179,7 @@ fn real_nodes_survive_kills_and_pauses() {
     );
     let messages = read("messages.jsonl");
     for event in ["kill", "start", "pause", "resume"] {
-        let event = format!(r#""event":"{event}""#);
-        assert!(
-            messages.contains(&event),
-            "expected {event} in messages.jsonl"
-        );
+        messages.assert_contains(&format!(r#""event":"{event}""#));
     }
 }
 
@@ -206,11 +197,7 @@ fn reports_fit_80_columns() {
     let check = |status, args: &str| {
         let stdout = run(status, "columns", &format!("{args} --virtual")).stdout;
         // Commands are never wrapped, so that they can be pasted.
-        let fits = |line: &str| line.chars().count() <= 80 || line.starts_with("trace: ");
-        assert!(
-            stdout.lines().all(fits),
-            "the report should fit 80 columns:\n{stdout}"
-        );
+        stdout.assert_each_line(|line| line.chars().count() <= 80 || line.starts_with("trace: "));
     };
     check(0, "efficient --verbose --time-limit 3 --bin hubcast");
     check(0, "crash --verbose --nemesis-interval 8");
@@ -265,7 +252,7 @@ fn partition_keeps_the_rows_that_scripts_read() {
             "\nPASS: no values lost; all 976 reached all 25 nodes despite 5 partitions\n",
         );
 
-        let (_, row) = stdout.split_once("\ndeltas with no new value").unwrap();
+        let row = stdout.after("\ndeltas with no new value");
         let count = row.split_whitespace().next().unwrap();
         read("nothing-lost/target/runs/partition/results.json")
             .assert_contains(&format!(r#""retransmitted":{count},"#));
@@ -280,12 +267,8 @@ fn challenges_prints_a_row_and_writes_files_per_challenge() {
     ];
     // The documentation tests run them all anyway.
     let (only, ids) = crate::test_size::full_or_reduced(("", &all[..]), (" --only 3", &all[2..7]));
-    let stdout = run(
-        0,
-        "challenges",
-        &format!("challenges --virtual{only} --bin hubcast"),
-    )
-    .stdout;
+    let args = format!("challenges --virtual{only} --bin hubcast");
+    let stdout = run(0, "challenges", &args).stdout;
     stdout.assert_contains(&format!("\nPASS: {0} of {0} passed\n", ids.len()));
     for id in ids {
         stdout.assert_contains(&format!("\nPASS          {id} "));
@@ -299,13 +282,9 @@ fn challenges_prints_a_row_and_writes_files_per_challenge() {
 
 #[test]
 fn test_prints_a_verdict_and_the_maelstrom_footer_after_a_crash() {
-    let node = write_node("aborted", "read line; exit 7");
-    let args = format!("test -w echo --node-count 1 --bin {node}");
-    let stdout = run(1, "aborted", &args).stdout;
+    let args = "test -w echo --node-count 1";
+    let stdout = run_script(1, "aborted", "read line; exit 7", args).stdout;
     stdout.assert_contains("\nFAIL: n0 ");
     let last = stdout.lines().next_back().unwrap_or_default();
-    assert!(
-        last.starts_with("Analysis invalid!"),
-        "the last line should start with \"Analysis invalid!\":\n{stdout}"
-    );
+    last.assert_starts_with("Analysis invalid!");
 }

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use crate::broken_stars::{NO_TIMER, TIMER};
 use crate::*;
-
-const TIMER: &str = "self.retransmit_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
 
 /// The first line of the star's `main`.
 const START: &str = "let mut star = Star::default();";
@@ -126,7 +125,7 @@ fn the_project_stands_alone() {
 #[test]
 fn a_star_without_retransmission_fails_however_it_is_called() {
     let home = Home::new("no-timer");
-    home.edit(TIMER, "self.retransmit_at = None;");
+    home.edit(TIMER, NO_TIMER);
 
     let here = |args| home.run_sh(".", "./run.sh", args);
     let elsewhere = |args| home.run_sh("tests", "../run.sh", args);
@@ -152,10 +151,8 @@ fn a_star_has_the_same_rules_installed_and_as_a_source() {
     let home = Home::new("rules");
     let run = |place: &str, args: &str| {
         let dir = home.0.join(place);
-        run_command(
-            1,
-            installed(&dir, &format!("efficient --node-count 2 {args}")),
-        );
+        let args = format!("efficient --node-count 2 {args}");
+        run_command(1, installed(&dir, &args));
         fs::read_to_string(dir.join("store/latest/results.json")).unwrap()
     };
 
@@ -193,7 +190,7 @@ fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
     let sources = files::list_visible(home.0.join("src"));
     let failed = home.run(1, &format!("{partition} 'src/my node.rs'"));
     failed.stdout.assert_contains(" lost");
-    assert_eq!(failed.stderr.matches("--> src/star/link.rs:").count(), 1);
+    failed.stderr.assert_count("--> src/star/link.rs:", 1);
     assert_eq!(files::list_visible(home.0.join("src")), sources);
 }
 
@@ -230,9 +227,9 @@ fn the_transcript_has_messages_at_init_and_extra_fields() {
     home.shell("chmod +x src/star.rs; printf 'nodes 2\\n1300 end' >a.story");
     let stdout = home.run(0, "trace a.story --bin src/star.rs").stdout;
     // Each hello has a row, and its reply has two.
-    assert_eq!(stdout.matches("'s hello, run=77").count(), 2, "{stdout}");
-    assert_eq!(stdout.matches(" sends ").count(), 2, "{stdout}");
-    assert_eq!(stdout.matches("run=77").count(), 6, "{stdout}");
+    stdout.assert_count("'s hello, run=77", 2);
+    stdout.assert_count(" sends ", 2);
+    stdout.assert_count("run=77", 6);
 }
 
 #[test]
@@ -414,8 +411,7 @@ fn an_extended_project_passes_its_tests_and_is_not_the_installed_star() {
     home.add_own_module();
 
     let readme = fs::read_to_string(home.0.join("README.md")).unwrap();
-    let (_, rest) = readme.split_once("```rust\n").unwrap();
-    let (echo, rest) = rest.split_once("```").unwrap();
+    let (echo, rest) = readme.after("```rust\n").split_once("```").unwrap();
     let check = rest.lines().find_map(|it| it.strip_prefix("./run.sh "));
     home.edit(r#""read" =>"#, &format!(r#"{echo} "read" =>"#));
     run_command(0, home.run_sh(".", "./run.sh", check.unwrap()));
@@ -447,7 +443,7 @@ const COUNTER: &str = r#"
 fn the_readmes_second_node_runs_beside_the_star() {
     let home = Home::new("second-node");
     let readme = fs::read_to_string(home.0.join("README.md")).unwrap();
-    let (_, recipe) = readme.split_once("## A second node").unwrap();
+    let recipe = readme.after("## A second node");
     let mut blocks = recipe.split("```").filter_map(|it| it.strip_prefix("sh\n"));
     home.shell(blocks.next().unwrap());
 

@@ -7,11 +7,7 @@ use crate::*;
 /// A node that is the star, except in a cluster of one or of nine. There it acknowledges every
 /// value, and handles a read with the shell code `on_read`.
 fn write_faulty_star(name: &str, on_read: &str) -> String {
-    let faulty = shell_node(&format!(
-        r#"*'"topology"'*) body='"type":"topology_ok"' ;;
-        *'"broadcast"'*) body='"type":"broadcast_ok"' ;;
-        *) {on_read} ;;"#
-    ));
+    let faulty = broadcast_node(on_read);
     let star = quote(env!("CARGO_BIN_EXE_star"));
     let script = format!(
         r#"read -r init
@@ -48,8 +44,8 @@ fn check_files(store: &Path, run: &Path, label: &str, is_valid: bool) {
     assert!(fields.iter().any(is_stated), "{run:?} should show {label}");
 
     let list = fs::read_to_string(store.join("index.html")).unwrap();
-    let (_, newest) = list.split_once(r#"<td class="verdict">"#).unwrap();
-    newest.split("<td").next().unwrap().assert_contains(label);
+    let newest = list.after(r#"<td class="verdict">"#).split("<td").next();
+    newest.unwrap().assert_contains(label);
 }
 
 /// Runs `hubcast ARGS`, and checks that it ends with this verdict everywhere. `run` is the run's
@@ -71,12 +67,11 @@ fn check(name: &str, args: &str, run: Option<&str>, label: &str, is_valid: bool)
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_command_states_one_verdict_in_every_place() {
-    let forgets = r#"body='"type":"read_ok","messages":[]'"#;
     let stalls =
         r#"[ "$node" != n0 ] || { kill -STOP $PPID; sleep 2; kill -CONT $PPID; }; continue"#;
     let nodes = [
         ("PASS", "star".to_owned()),
-        ("FAIL", write_faulty_star("verdicts-forgets", forgets)),
+        ("FAIL", write_faulty_star("verdicts-forgets", READS_NOTHING)),
         ("INCONCLUSIVE", write_faulty_star("verdicts-stalls", stalls)),
     ];
     let commands = [

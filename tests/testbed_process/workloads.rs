@@ -15,22 +15,21 @@ fn a_workload_uses_its_own_directory_and_spreads_out_clients() {
     messages.assert_lacks("topology");
 }
 
-/// Writes a node that replies to `generate` with this id, where `$id` expands to the request's
+/// Returns a node that replies to `generate` with this id, where `$id` expands to the request's
 /// `msg_id`.
-fn write_id_node(name: &str, id: &str) -> String {
+fn id_node(id: &str) -> String {
     let reply = format!(r#"*'"generate"'*) body="\"type\":\"generate_ok\",\"id\":{id}" ;;"#);
-    write_node(name, &shell_node(&format!("{reply}\n    *) continue ;;")))
+    shell_node(&format!("{reply}\n    *) continue ;;"))
 }
 
 #[test]
 fn ids_from_another_program_are_valid_unless_duplicated() {
-    let args = "workload unique-ids --node-count 1 --time-limit 1 --rate 20 --quiet 0 --bin";
-    let unique = write_id_node("ids", "[$id]");
-    let stdout = run(0, "ids", &format!("{args} {unique}")).stdout;
+    let args = "workload unique-ids --node-count 1 --time-limit 1 --rate 20 --quiet 0";
+    let stdout = run_script(0, "ids", &id_node("[$id]"), args).stdout;
     stdout.assert_contains(" generates, ");
-    let repeated = write_id_node("same-id", "7");
     // With two clients, the node gets two requests however slow it is.
-    let stdout = run(1, "same-id", &format!("{args} {repeated} --concurrency 2n")).stdout;
+    let args = format!("{args} --concurrency 2n");
+    let stdout = run_script(1, "same-id", &id_node("7"), &args).stdout;
     stdout.assert_contains(" generate_ok id=7\n");
     stdout.assert_contains("\nFAIL: n0 returned the id 7 twice");
 }
@@ -84,8 +83,7 @@ fn test_count_repeats_the_run_with_new_seeds_until_one_fails() {
         stdout.assert_contains(&format!("run {seed} of 3\necho: 5 nodes running hubcast, "));
         stdout.assert_contains(&format!(", seed {seed})\n"));
     }
-    let passes = stdout.matches("\nPASS: ").count();
-    assert_eq!(passes, 3, "all three runs should pass:\n{stdout}");
+    stdout.assert_count("\nPASS: ", 3);
     // This fails, because no value is sent and so none becomes stable.
     let args = format!("test -w broadcast --rate 0 {args} --bin hubcast");
     let stdout = run(1, "test-count", &args).stdout;

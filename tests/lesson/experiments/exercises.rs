@@ -3,6 +3,7 @@
 use std::fs;
 
 use super::{Project, edit_link, find_solution};
+use crate::text::Text;
 
 const BACKOFF: &str = "A capped backoff";
 const GO_BACK_N: &str = "Send each value once";
@@ -30,7 +31,7 @@ impl Project {
 
         let path = trace.split(' ').find(|it| it.ends_with(".story")).unwrap();
         let story = fs::read_to_string(self.0.join(path)).unwrap();
-        assert!(printed.contains(&story), "{printed}");
+        printed.assert_contains(&story);
 
         let traced = self.run(diff, trace);
         [printed, story, traced]
@@ -73,10 +74,10 @@ fn only_the_clusters_tests_fail_leaves_that_never_retransmit() {
     let diff = &find_solution("Retransmission").replace("None", at_the_hub);
 
     let printed = home.run(diff, "./run.sh partition --virtual");
-    assert!(printed.contains("\nPASS: "), "{printed}");
+    printed.assert_contains("\nPASS: ");
 
     let [.., traced] = home.fail(diff, "./run.sh test --test star cluster");
-    assert!(traced.contains("\nFAIL: "), "{traced}");
+    traced.assert_contains("\nFAIL: ");
 }
 
 #[test]
@@ -86,11 +87,11 @@ fn a_panic_shows_its_line_once_and_its_seed_repeats_it() {
     let diff = &edit_link("self.acked = ack;", "self.acked = ack; assert!(ack < 3);");
 
     let [printed, story, traced] = home.fail(diff, "cargo test cluster::random");
-    assert_eq!(printed.matches("panicked at").count(), 1, "{printed}");
-    assert!(printed.contains("src/star/link.rs:"), "{printed}");
+    printed.assert_count("panicked at", 1);
+    printed.assert_contains("src/star/link.rs:");
     let events = story.lines().filter(|it| it.starts_with(char::is_numeric));
     assert_eq!(events.count(), 3 + 1, "{story}");
-    assert!(traced.contains("ack < 3"), "{traced}");
+    traced.assert_contains("ack < 3");
 
     let seed = story.split_whitespace().find(|it| it.starts_with("SEED="));
     let command = format!("{} cargo test cluster::random", seed.unwrap());
@@ -104,8 +105,8 @@ fn each_failing_test_keeps_its_own_story_and_its_panic() {
     let diff = &edit_link(r#"("offset", &self.offset),"#, r#"("seq", &self.offset),"#);
 
     let [printed, ..] = home.fail(diff, "cargo test -- cluster a_leaf_sends_a_new_value");
-    assert!(printed.contains("ignored: offset is missing"), "{printed}");
-    assert_eq!(printed.matches("panicked at").count(), 4 + 1, "{printed}");
+    printed.assert_contains("ignored: offset is missing");
+    printed.assert_count("panicked at", 4 + 1);
     assert_eq!(home.0.join("target/stories").read_dir().unwrap().count(), 4);
 }
 
@@ -115,10 +116,7 @@ fn the_story_of_a_wrong_read_ends_with_that_read() {
     let diff = "# src/star.rs\n+ self.values.clear();\n  for value in link.receive(now, delta) {";
     let [_, story, _] =
         Project::export("forgetful-star").fail(diff, "cargo test cluster::every_fate");
-    assert!(
-        story.contains("0 broadcast n1 500\n1201 read n1\n1201 say "),
-        "{story}"
-    );
+    story.assert_contains("0 broadcast n1 500\n1201 read n1\n1201 say ");
 }
 
 #[test]
@@ -144,15 +142,13 @@ fn a_sleepless_star_gets_no_pass_and_logs_only_its_replay() {
     let [printed, story, traced] =
         Project::export("sleepless-star").fail(&diff, "cargo test asleep");
 
-    let (_, reason) = story.split_once(" say ").expect(&story);
+    let reason = story.after(" say ");
     assert!(
         reason.contains("n0 ") && reason.contains(" 34690 "),
         "if the star's timers have changed, update this test:\n{story}"
     );
-    assert!(
-        traced.contains("awake") && !traced.contains("PASS"),
-        "{traced}"
-    );
+    traced.assert_contains("awake");
+    traced.assert_lacks("PASS");
 
     for log in ["values.len() = ", "\nnew\n"] {
         assert!((1..40).contains(&printed.matches(log).count()), "{printed}");
@@ -168,7 +164,7 @@ fn a_missing_repeated_or_mistyped_reply_fails() {
     for wrong in ["", &reply.repeat(2), &reply.replace("broadcast", "init")] {
         let diff = format!("# src/star.rs\n- {reply}\n+ {wrong}");
         let [_, story, traced] = home.fail(&diff, "cargo test cluster::every_fate");
-        assert!(story.contains(" reply "), "{story}");
-        assert!(!traced.contains("PASS"), "{traced}");
+        story.assert_contains(" reply ");
+        traced.assert_lacks("PASS");
     }
 }

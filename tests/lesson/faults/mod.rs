@@ -5,7 +5,7 @@ mod cpu_bound {
     use std::process::Command;
 
     use crate::pages::root;
-    use crate::processes::require;
+    use crate::processes::{output, require};
 
     #[test]
     #[ignore = "simulates thousands of runs: ./run.sh lesson"]
@@ -16,10 +16,7 @@ mod cpu_bound {
 
         let mut python = Command::new("python3");
         python.args(["-B", "tests/lesson/faults/check.py"]);
-        let output = python.current_dir(root()).output().unwrap();
-
-        print!("{}", String::from_utf8_lossy(&output.stdout));
-        let errors = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{errors}");
+        let exited = output(python.current_dir(root())).with_status(0);
+        print!("{}", exited.stdout);
     }
 }
