@@ -75,7 +75,6 @@ fn the_playground_is_accessible() {
            });
          }).map(each => each.words)",
     );
-    page.finish();
 }
 
 #[test]
@@ -116,5 +115,4 @@ fn the_report_is_accessible() {
         "nonEmpty(all('canvas, .legend svg, .bar i')).map(each => getComputedStyle(each))
            .filter(style => style.forcedColorAdjust !== 'none' || style.backgroundColor.startsWith('rgba')).map(style => style.width)",
     );
-    page.finish();
 }

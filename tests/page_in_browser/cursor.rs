@@ -96,7 +96,6 @@ fn the_nodes_the_table_and_the_log_agree_at_every_step() {
         open_story(page, "instants", &draw_story(seed), "star");
         page.check_none(&format!("report: seed {seed}"), DISAGREEMENTS);
     }
-    page.finish();
 }
 
 #[test]
@@ -127,5 +126,4 @@ fn without_a_transcript_captions_keep_their_place_among_the_steps() {
         ),
     );
     close_session(page, session);
-    page.finish();
 }

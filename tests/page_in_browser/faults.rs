@@ -72,7 +72,6 @@ fn the_faults_come_first_only_if_recovery_was_measured() {
         "$('replay').offsetTop < $('partitions').offsetTop",
     );
     page.check_console();
-    page.finish();
 }
 
 #[test]
@@ -90,7 +89,6 @@ fn a_dropped_message_is_crossed_out_on_its_receivers_lane() {
          new Set(crosses.map(({message}) => fates[message])).size === 2
            && crosses.every(({message, y2}) => y2 === plot.y(arrivalOf(message).dest)) || crosses",
     );
-    page.finish();
 }
 
 #[test]
@@ -110,5 +108,4 @@ fn the_table_of_faults_says_who_was_hit() {
         "/interrupted/.test($('faults').textContent)
            && /Interrupted: the next fault came first/.test($('partitions').textContent)",
     );
-    page.finish();
 }

@@ -57,7 +57,6 @@ fn the_value_that_a_finding_names_is_a_link() {
     open_flood(page, "named-late", "efficient --time-limit 2");
     check_value_links(page, "a missed limit links to a value", "#problems button");
     page.check_console();
-    page.finish();
 }
 
 #[test]
@@ -84,7 +83,6 @@ fn a_finding_is_shown_in_full_or_not_at_all() {
         "the button shows them all",
         "$('morefindings').hidden && all('#findings .note').every(note => note.offsetHeight)",
     );
-    page.finish();
 }
 
 #[test]
@@ -113,7 +111,6 @@ fn the_parts_of_a_total_add_up_to_it() {
         "kafka's crashes and commits are explained",
         "/commit_offsets requests.*crash.*replaces a client/.test($('kinds').textContent)",
     );
-    page.finish();
 }
 
 #[test]
@@ -128,7 +125,6 @@ fn the_report_has_the_warnings_of_a_passing_run() {
         "the report warns that no partition separated any nodes",
         "$('problems').innerText.includes('Warning: no partition separated any nodes')",
     );
-    page.finish();
 }
 
 #[test]
@@ -155,7 +151,6 @@ fn a_value_has_a_trace_or_the_report_says_why() {
           do choose('value', ++value); while (hubcast.state.story !== null);
           new RegExp(`no trace.*runs/partition ${value}`).test($('picked').textContent) || $('picked').textContent",
     );
-    page.finish();
 }
 
 #[test]
@@ -171,7 +166,6 @@ fn a_nodes_own_count_is_shown_as_it_was_sent() {
          const texts = Array.from({length: 30}, () => ($('step').click(), $('json').textContent));
          nonEmpty(texts.filter(text => text.includes('read_ok'))).filter(text => !text.includes('\"count\":3'))",
     );
-    page.finish();
 }
 
 const COUNTING_NODE: &str = r#"#!/usr/bin/env python3

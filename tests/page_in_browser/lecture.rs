@@ -96,7 +96,6 @@ fn every_step_of_the_tour_fits_a_projector() {
         "isPlaying && document.body.matches('.present')",
     );
     page.check_console();
-    page.finish();
 }
 
 #[test]
@@ -115,7 +114,6 @@ fn every_pill_on_a_crowded_link_can_be_clicked() {
              }).map(pill => pill.parentNode.id)",
         );
     }
-    page.finish();
 }
 
 #[test]
@@ -159,5 +157,4 @@ fn a_paused_message_can_be_delayed_or_duplicated() {
         }
         close_session(page, session);
     }
-    page.finish();
 }

@@ -89,5 +89,4 @@ fn node_output_is_rendered_as_plain_text_everywhere() {
     open_file(page, "store/index.html");
     let has_name = "document.body.textContent.includes('<img>.py')";
     check_page(page, "list of runs", has_name);
-    page.finish();
 }

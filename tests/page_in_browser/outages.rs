@@ -126,5 +126,4 @@ fn the_timeline_and_the_table_show_each_outage() {
     let session = open_session(page, "--bin star");
     check_hidden_links(page);
     close_session(page, session);
-    page.finish();
 }

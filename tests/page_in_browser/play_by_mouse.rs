@@ -61,7 +61,6 @@ fn play_works_with_a_node_that_times_out_after_one_second() {
            .then(isSlow => until(() => isFollowing).then(() => isSlow))",
     );
     close_session(page, session);
-    page.finish();
 }
 
 /// A session with the built-in nodes.
@@ -130,7 +129,6 @@ fn play_is_legible_in_a_small_window() {
     page.eval("goTo(50); until(() => all('.message').length)");
     page.check_button_names();
     close_session(page, session);
-    page.finish();
 }
 
 /// Floods the topology, and retries each message until it gets a reply within a second.

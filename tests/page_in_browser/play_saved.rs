@@ -61,7 +61,6 @@ fn the_saved_tour_has_room_for_its_table_and_its_events() {
         "goTo(run.end);
          drawn().then(() => $('values').scrollHeight <= $('values').clientHeight + 1 && $('log').clientHeight > 180)",
     );
-    page.finish();
 }
 
 #[test]
@@ -96,5 +95,4 @@ fn every_control_of_a_saved_page_does_something() {
         page.check_none(&format!("{name}: no control is idle"), IDLE_CONTROLS);
         page.check_console();
     }
-    page.finish();
 }

@@ -122,7 +122,6 @@ fn serve_works_through_a_tunnel_and_a_proxy() {
     page.set_media("dark", "no-preference");
     page.save_full_page("runs-dark");
     check_narrow_window(page, "runs");
-    page.finish();
 }
 
 #[test]
@@ -151,7 +150,6 @@ fn play_works_through_a_tunnel_and_a_proxy() {
         let what = format!("{relay:?}: a foreign origin is rejected");
         page.record(&what, status.starts_with("HTTP/1.1 403"), status.trim());
     }
-    page.finish();
 }
 
 /// Posts an empty story with these extra headers to the page at `url`, and returns the status line.

@@ -125,7 +125,6 @@ fn the_report_knows_the_star() {
     );
     page.check_none("nothing is said of the full node", FULL_NODE_TERMS);
     page.check_console();
-    page.finish();
 }
 
 #[test]
@@ -163,7 +162,6 @@ fn the_report_draws_any_hub_in_the_centre() {
 
     page.open("no-hub", &format!("{run} flood --virtual"));
     check_centre(page, None);
-    page.finish();
 }
 
 #[test]
@@ -182,7 +180,6 @@ fn the_report_takes_no_variation_for_the_star() {
         page.check("no batches are inferred", "!hubcast.flushes.length");
         page.check_console();
     }
-    page.finish();
 }
 
 #[test]
@@ -255,7 +252,6 @@ fn the_playground_knows_the_star() {
         "const types = run.messages.filter(each => each.original).map(each => each.body.type);
          types.join() === 'values' || types",
     );
-    page.finish();
 }
 
 fn check_note_on_slow_network(page: &mut Page) {

@@ -113,7 +113,6 @@ fn a_presented_step_shows_what_it_tells() {
            return /reached [2-5] of/.test(count) || [count, hubcast.sentence];
          })()",
     );
-    page.finish();
 }
 
 #[test]
@@ -149,7 +148,6 @@ fn a_presented_report_is_steady_and_legible() {
         );
     }
     page.save_viewport("steady");
-    page.finish();
 }
 
 /// JavaScript that records the position, size and canvas of all drawn text.

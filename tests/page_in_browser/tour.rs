@@ -53,7 +53,6 @@ fn playback_holds_at_every_caption() {
         r"openStory('0 broadcast n1 11\n').then(() => isPlaying)",
     );
     close_session(page, session);
-    page.finish();
 }
 
 #[test]
@@ -92,7 +91,6 @@ fn a_clicker_moves_by_captions_and_never_pauses_or_rewinds() {
         page.check(&format!("without captions, {key} steps"), &has_stepped);
     }
     close_session(page, session);
-    page.finish();
 }
 
 #[test]
@@ -109,7 +107,6 @@ fn a_drop_plays_as_slowly_as_a_delivery() {
           })",
     );
     close_session(page, session);
-    page.finish();
 }
 
 #[test]
@@ -135,7 +132,6 @@ fn a_change_ends_the_caption_until_it_is_undone() {
         );
     }
     close_session(page, session);
-    page.finish();
 }
 
 /// Checks that nothing important is hidden after an action late in the tour, in any window.
@@ -203,7 +199,6 @@ fn undo_returns_to_the_step_before_an_experiment() {
         "changes.then(() => story.text !== DATA.initial)",
     );
     close_session(page, session);
-    page.finish();
 }
 
 #[test]
@@ -235,7 +230,6 @@ fn an_action_leaves_the_instant_on_screen_as_it_was() {
         }
         close_session(page, session);
     }
-    page.finish();
 }
 
 #[test]
@@ -254,5 +248,4 @@ fn the_keyboard_keeps_the_focus() {
         "changes.then(() => story.text === DATA.examples[1][1])",
     );
     close_session(page, session);
-    page.finish();
 }

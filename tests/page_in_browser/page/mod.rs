@@ -43,7 +43,8 @@ pub const NARROW: [u32; 2] = [390, 844];
 /// Projector resolutions.
 pub const SCREENS: [[u32; 2]; 2] = [LAPTOP, [1920, 1080]];
 
-/// A running browser with one open page, and the check results so far.
+/// A running browser with one open page, and the check results so far. A failed check fails the
+/// test once the page is dropped, so that the later checks still run.
 pub struct Page {
     child: Child,
     replies: Receiver<Vec<u8>>,
@@ -69,7 +70,7 @@ impl Page {
     }
 
     /// Fails the test if any check has failed.
-    pub fn finish(&self) {
+    fn finish(&self) {
         let (checks, failed) = (self.checks, self.failed);
         let saved = full_or_reduced("; screenshots: target/runs/test-page/*.png", "");
         println!("\n{checks} checks{saved}");

@@ -207,6 +207,10 @@ impl Drop for Page {
         let _ = self.child.kill();
         let _ = self.child.wait();
         let _ = fs::remove_dir_all(Path::new(DIR).join("profile"));
+
+        if !thread::panicking() {
+            self.finish();
+        }
     }
 }
 

@@ -21,5 +21,4 @@ fn the_pages_say_only_what_the_recording_shows() {
     if std::env::var_os("SEEDS").is_none() {
         coverage.check(page);
     }
-    page.finish();
 }

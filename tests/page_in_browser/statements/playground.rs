@@ -288,5 +288,4 @@ fn play_says_only_what_the_recording_shows() {
     if env::var_os("SEEDS").is_none() {
         check_tally(page, &tally);
     }
-    page.finish();
 }
