@@ -1,10 +1,8 @@
 //! Node output must render as plain text without breaking the playground, the report or the run
 //! list.
 
-use std::fs;
-
 use crate::page::{DIR, Page, WIDE};
-use crate::play::{close_session, open_session, write_node};
+use crate::play::{close_session, open_session, write_node, write_story};
 use crate::processes::installed;
 
 /// The run list shows no node output, but it does show the program's name.
@@ -71,7 +69,7 @@ fn node_output_is_rendered_as_plain_text_everywhere() {
         if workload != "txn-rw-register" {
             story += &"300 read n1\n".repeat(12);
         }
-        fs::write(format!("{DIR}/malformed.story"), story).unwrap();
+        write_story("malformed", &story);
         let session = open_session(page, &format!("--bin {node} --story malformed.story"));
         page.eval("until(() => run.requests.length >= 24 && liveNow() > 1000)");
         check_page(page, &format!("play, {workload}"), STORY_TOUR);

@@ -264,7 +264,7 @@ pub fn check_other_program(page: &mut Page) {
     );
     page.check(
         "the page shows the result of a node's last read",
-        "hubcast.seek(hubcast.end); $('node').value = 0; $('node').onchange();
+        "hubcast.seek(hubcast.end); choose('node', 0);
          /Its last read, at .* showed \\d+ values?/.test($('picked').textContent)
            || $('picked').textContent",
     );

@@ -18,6 +18,13 @@ pub fn write_node(name: &str, source: &str) -> String {
     quote(path)
 }
 
+/// Writes a story into the screenshot directory, and returns its quoted path.
+pub fn write_story(name: &str, story: &str) -> String {
+    let path = format!("{DIR}/{name}.story");
+    fs::write(&path, story).unwrap();
+    quote(path)
+}
+
 /// Starts `play` and opens the playground.
 pub fn open_session(page: &mut Page, args: &str) -> Server {
     let server = Server::start(testbed(&format!("play {args}")));
@@ -38,7 +45,7 @@ pub fn close_session(page: &mut Page, _server: Server) {
 fn check_saved_story(page: &mut Page, name: &str, args: &str, verdict: &str) {
     let story = page.eval("$('story').value");
     let story = story.as_str().unwrap().to_owned() + "expect all\n";
-    fs::write(format!("{DIR}/{name}.story"), &story).unwrap();
+    write_story(name, &story);
     let output = testbed(&format!("trace {name}.story {args}")).output();
     let output = String::from_utf8_lossy(&output.unwrap().stdout).into_owned();
     let what = format!("{name}: trace runs the saved story with the same result");
@@ -238,9 +245,8 @@ pub fn check_play(page: &mut Page) {
 pub fn check_play_with_user_node(page: &mut Page) {
     let node = write_node("forgetful.py", NODE);
     // Slow enough for this test to click messages on a busy machine.
-    let story = format!("{DIR}/slow.story");
-    fs::write(&story, "nodes 5\nlatency 2000\n").unwrap();
-    let session = open_session(page, &format!("--bin {node} --story {}", quote(story)));
+    let story = write_story("slow", "nodes 5\nlatency 2000\n");
+    let session = open_session(page, &format!("--bin {node} --story {story}"));
     page.click("node-2");
     drop_message(page, 2, 0);
     page.check(
@@ -314,9 +320,8 @@ pub fn check_play_with_user_node(page: &mut Page) {
 /// A session with a user's counter, and the page saved from it.
 pub fn check_play_with_user_counter(page: &mut Page) {
     let node = write_node("counter.py", COUNTER);
-    let story = format!("{DIR}/counter.story");
-    fs::write(&story, "workload g-counter\nnodes 3\nlatency 2000\n").unwrap();
-    let session = open_session(page, &format!("--bin {node} --story {}", quote(story)));
+    let story = write_story("counter", "workload g-counter\nnodes 3\nlatency 2000\n");
+    let session = open_session(page, &format!("--bin {node} --story {story}"));
     page.click("node-2");
     drop_message(page, 2, 0);
     page.check(

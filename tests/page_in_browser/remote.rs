@@ -74,17 +74,12 @@ fn hubcast(args: &str) -> Command {
     installed(&directory(), args)
 }
 
-fn visit(page: &mut Page, url: &str) {
-    page.navigate(url);
-    page.eval("until(() => document.readyState === 'complete')");
-}
-
 /// Follows the first link with this text, and checks the title of the page it leads to.
 fn follow(page: &mut Page, text: &str, title: &str) {
     let url = page.eval(&format!(
         "all('a').find(a => a.textContent === '{text}').href"
     ));
-    visit(page, url.as_str().unwrap());
+    page.visit(url.as_str().unwrap());
     let has_title = format!("document.title.includes('{title}') || location.href");
     page.check(&format!("'{text}' leads to '{title}'"), &has_title);
 }
@@ -103,7 +98,7 @@ fn serve_works_through_a_tunnel_and_a_proxy() {
     let [tunnel, proxy] = [Relay::Tunnel, Relay::Proxy].map(|relay| relay.start(&server));
     for url in [file, tunnel, proxy] {
         println!("\n{url}");
-        visit(page, &url);
+        page.visit(&url);
         page.check(
             "the list names each run's command and figures, newest first",
             r"const rows = all('tr').map(row => [...row.cells].map(cell => cell.innerText).join('|'));
@@ -131,7 +126,7 @@ fn play_works_through_a_tunnel_and_a_proxy() {
     let server = Server::start(hubcast("play -p 0 --bin hubcast"));
     for relay in [Relay::Tunnel, Relay::Proxy] {
         let url = relay.start(&server);
-        visit(page, &url);
+        page.visit(&url);
         // The nodes appear once the page has posted its story, and the server has run it.
         page.check(
             &format!("{relay:?}: the page runs its story"),

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use crate::page::{DIR, Page, WIDE};
-use crate::play::{close_session, open_session};
-use crate::processes::{quote, root, write_program};
+use crate::page::{Page, WIDE};
+use crate::play::{close_session, open_session, write_node};
+use crate::processes::{quote, root};
 
 /// Collects the report's text with each kind of message and two nodes selected, and lists the
 /// full node's terms in it.
@@ -19,8 +19,7 @@ const FULL_NODE_TERMS: &str = "(async () => {
     await read();
   }
   for (const node of [0, 1]) {
-    $('node').value = node;
-    $('node').onchange();
+    choose('node', node);
     await read();
   }
   $('clear').click();
@@ -54,9 +53,7 @@ pub fn edit(name: &str, path: &str, from: &str, to: &str) -> String {
         source.contains(from),
         "update this quote of {path} in tests/page_in_browser/: {from}"
     );
-    let program = format!("{DIR}/{name}.py");
-    write_program(program.as_ref(), &source.replace(from, to));
-    quote(program)
+    write_node(&format!("{name}.py"), &source.replace(from, to))
 }
 
 #[test]
@@ -109,7 +106,7 @@ fn the_report_knows_the_star() {
     );
     page.check(
         "in the end, nothing awaits an ack",
-        "hubcast.seek(hubcast.end); $('node').value = 0; $('node').onchange();
+        "hubcast.seek(hubcast.end); choose('node', 0);
          const unacked = all('#links td:nth-child(2)').map(each => each.textContent);
          unacked.length === 24 && unacked.every(count => count === '0') || unacked",
     );

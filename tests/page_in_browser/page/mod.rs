@@ -218,6 +218,12 @@ impl Page {
         self.call("Page.navigate", &format!(r#"{{"url":{}}}"#, quote(url)));
     }
 
+    /// Navigates, and waits until the page has loaded.
+    pub fn visit(&mut self, url: &str) {
+        self.navigate(url);
+        self.eval("until(() => document.readyState === 'complete')");
+    }
+
     pub fn resize(&mut self, size @ [width, height]: [u32; 2]) {
         let (scale, is_mobile) = if size == NARROW {
             (2, true)

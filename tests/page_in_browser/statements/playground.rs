@@ -1,14 +1,13 @@
 //! Compares the playground's statements with the recording of a story.
 
 use std::collections::BTreeMap;
+use std::env;
 use std::ops::Range;
-use std::{env, fs};
 
 use hubcast::json::Json;
 
-use crate::page::{DIR, Page, WIDE};
-use crate::play::{close_session, open_session};
-use crate::processes::quote;
+use crate::page::{Page, WIDE};
+use crate::play::{close_session, open_session, write_story};
 use crate::random::Random;
 use crate::test_size::{full_or_reduced, seeds};
 
@@ -234,10 +233,8 @@ fn run_checker(page: &mut Page, seed: u64, call: &str) -> Vec<String> {
 
 /// Checks the page that `trace` saves for this seed's story. It has to infer a star's values.
 pub fn check(page: &mut Page, seed: u64) {
-    let path = format!("{DIR}/statements.story");
-    fs::write(&path, find_story(seed)).unwrap();
-
-    let command = format!("trace {} {}", quote(path), args_for(seed));
+    let story = write_story("statements", &find_story(seed));
+    let command = format!("trace {story} {}", args_for(seed));
     page.open("statements-story", &command);
     run_checker(page, seed, "checkPage(DATA.run)");
 }

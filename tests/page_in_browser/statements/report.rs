@@ -65,8 +65,7 @@ pub fn check(page: &mut Page, seed: u64, coverage: &mut Coverage) {
     let copy = dir.join("report.html");
     fs::write(&copy, read("report.html").replace(END_OF_SCRIPT, &checks)).unwrap();
 
-    page.navigate(&format!("file://{}", copy.display()));
-    page.eval("until(() => document.readyState === 'complete')");
+    page.visit(&format!("file://{}", copy.display()));
     page.check_none(&command, &format!("findFalseStatements({files})"));
     page.check_console();
 
