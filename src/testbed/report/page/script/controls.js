@@ -4,7 +4,7 @@ const option = (value, textContent, selected = false) =>
   element('option', {value, textContent, selected});
 
 const setUpControls = () => {
-  $('play').onclick = () => (state.isPlaying ? pause() : play());
+  $('play').onclick = togglePlaying;
   $('back').onclick = () => stepEvent(-1);
   $('step').onclick = () => stepEvent(1);
   $('before').onclick = () => stepDecision(-1);
@@ -188,7 +188,7 @@ const seekBefore = times => {
   if (next !== undefined) seek(Math.max(0, next - 1e5));
 };
 const KEY_HANDLERS = {
-  ' ': () => (state.isPlaying ? pause() : play()),
+  ' ': togglePlaying,
   ArrowLeft: event => pressArrow(event, -1),
   ArrowRight: event => pressArrow(event, 1),
   PageUp: event => pressPage(event, -1),

@@ -292,6 +292,10 @@ const longestFlight = flights.reduce(
   LOST_SHOWN,
 );
 
+// Returns the flights that may be under way between these times.
+const flightsAround = (begin, end) =>
+  flights.slice(upperBound(flightStarts, begin - longestFlight - 1), upperBound(flightStarts, end));
+
 // Whether the message of this event was due while its destination was down or paused, and waited.
 const hasWaited = event => {
   const [i, {wire}] = [events.index[event], events.line[event]];

@@ -115,6 +115,7 @@ const countNodes = arrived => arrived.filter(([node]) => !isService(node)).lengt
 
 // The results of the reads from each node, if the report shows them: {t, shown, of}.
 const reads = Array.from({length: serverCount}, () => []);
+const hasReads = () => reads.some(list => list.length);
 const readAt = (node, t) => reads[node].findLast(read => read.t <= t);
 // A node without a client is never read. After a PASS, it is filled by what it has received.
 const lacksReads = node => !isForeign && data.outcome === 'PASS' && !reads[node].length;

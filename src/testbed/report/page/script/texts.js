@@ -36,7 +36,7 @@ const writePresentEvent = () => {
   const [t, , , , storyText] = sentences[state.sentence];
   const place = `step ${state.sentence + 1} of ${sentences.length}, ${formatSeconds(t)}`;
   setText('captionat', `${capitalizeUnlessName(stories.get(state.story).title)}: ${place}`);
-  setText('captiontext', storyText + (/[.!?]$/.test(storyText) ? '' : '.'));
+  setText('captiontext', withFullStop(storyText));
 };
 
 // The names of nodes, clients and services begin with a small letter.
@@ -46,17 +46,11 @@ const capitalizeUnlessName = text => {
   return isName ? text : capitalize(text);
 };
 
-// Returns the indices of the flights under way. If an item is picked, these are the messages with
-// it.
-const flightsUnderWay = () => {
-  const indices = [];
-  const end = upperBound(flightStarts, state.t);
-  for (let k = upperBound(flightStarts, state.t - longestFlight - 1); k < end; k++) {
-    const isRelevant = state.item === null || hasItem(flights[k][0], state.item);
-    if (flightEnd(flights[k]) > state.t && isRelevant) indices.push(k);
-  }
-  return indices;
-};
+// Returns the flights under way. If an item is picked, these are the messages with it.
+const flightsUnderWay = () =>
+  flightsAround(state.t, state.t)
+    .filter(flight => flightEnd(flight) > state.t)
+    .filter(([i]) => state.item === null || hasItem(i, state.item));
 
 // Replaces the entries of a list. The same entry, or the button for more, keeps the focus.
 const replaceList = (list, entries, maximum, isOpen, toggle) => {
@@ -82,17 +76,17 @@ const listEntry = (sign, colour, button, time) => {
   );
 };
 
-const countFlights = indices => {
-  const count = plural(indices.length, 'message');
+const countFlights = flights => {
+  const count = plural(flights.length, 'message');
   if (state.item === null) return count;
   return `${lacksArrivals ? 'at least ' : ''}${count} with ${itemName(state.item)}`;
 };
 
-const listFlights = indices => {
-  $('underwayhead').textContent = `In flight: ${countFlights(indices)}`;
-  const entries = indices.map(k => () => {
-    const [i] = flights[k];
-    const rest = flightEnd(flights[k]) - state.t;
+const listFlights = flights => {
+  $('underwayhead').textContent = `In flight: ${countFlights(flights)}`;
+  const entries = flights.map(flight => () => {
+    const [i] = flight;
+    const rest = flightEnd(flight) - state.t;
     const [from, to] = [nodeName(messages.src[i]), nodeName(messages.dest[i])];
     const button = textButton(`${from} \u2192 ${to}, ${describeMessage(i)}`, () => {
       pause();
@@ -138,10 +132,10 @@ const listNotes = () => {
   });
 };
 
-const describeTree = indices => {
+const describeTree = flights => {
   const {t, suspectLinks, backupHubs, hub} = state;
   const cut = cutAt(t);
-  const parts = [`${countFlights(indices)} in flight`];
+  const parts = [`${countFlights(flights)} in flight`];
   if (ADD_REQUEST) parts.unshift(`${plural(upperBound(addTimes, t), ITEM)} so far`);
   if (cut) {
     const directions = plural(cut.pairs.size, 'direction') + (hasTree ? ' of the tree' : '');

@@ -319,11 +319,10 @@ const CUT_AT = 0.56;
 
 const drawTreeMessages = () => {
   const {c, t, arrived, markSize} = tree;
-  const end = upperBound(flightStarts, t);
-  for (let k = upperBound(flightStarts, t - longestFlight - 1); k < end; k++) {
-    const [i] = flights[k];
-    if (flightEnd(flights[k]) <= t) continue;
-    const [x, y, lossProgress] = messagePosition(flights[k]);
+  for (const flight of flightsAround(t, t)) {
+    if (flightEnd(flight) <= t) continue;
+    const [i] = flight;
+    const [x, y, lossProgress] = messagePosition(flight);
     const isPale = arrived && !hasItem(i, state.item);
     const look = lossProgress ? 'drop' : KIND_COLOURS[lookOf(i)];
     const size = markSize + Math.min(3, Math.log2(1 + messages.items[i].length) * 0.6);
@@ -454,8 +453,7 @@ const drawRequests = () => {
 const explainNumbers = () => {
   if (tree.arrived) return finalReads.length ? ['filled: it has arrived, and', 'is in the final read'] : [];
   if (!showsReads) return [`\u2212N: ${ITEMS} that`, 'the node is missing'];
-  const hasReads = reads.some(list => list.length);
-  return hasReads ? ['N/M: the last read returned', `N of the M ${ITEMS} added`] : [];
+  return hasReads() ? ['N/M: the last read returned', `N of the M ${ITEMS} added`] : [];
 };
 
 const ARRIVAL_KEY = isNumbered ? '+ ms since its first message' : '+ ms since its client sent it';

@@ -213,8 +213,7 @@ const layOut = () => {
   const side = width + 92 + Math.max(...allNodes().map(shiftOf));
   $('svg').setAttribute('viewBox', `${-side} ${top} ${2 * side} ${bottom - top}`);
   for (const id of ['links', 'nodes', 'labels']) $(id).replaceChildren();
-  const servers = run.service ? [...allNodes(), SERVICE] : allNodes();
-  for (const a of allNodes()) for (const b of servers.slice(a + 1)) addLink(a, b);
+  for (const a of allNodes()) for (const b of allServers().slice(a + 1)) addLink(a, b);
   allNodes().forEach(addNode);
   if (run.service)
     $('nodes').append(

@@ -67,7 +67,7 @@ const describeWrongSums = nodes => {
  */
 const findShortfalls = () => {
   const down = allNodes().filter(node => isDown(node));
-  const running = allNodes().filter(node => !down.includes(node));
+  const running = runningNodes();
   const known = running.filter(node => run.hasTranscript || run.responsive.has(node));
   // Nobody polls a transactional node, so only its replies show what it has.
   const unknown = isTxn() ? [] : running.filter(node => !known.includes(node));

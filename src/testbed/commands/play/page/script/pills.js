@@ -216,13 +216,8 @@ const placeMessage = (message, others) => {
   const label = labelPill(message, isLost);
   // A central hub's links are too short for a waiting message's note beside another message.
   if (lateBy && progress === 0.5 && isHubCentred()) label.note = '';
-  const isCrowded =
-    others.filter(
-      other =>
-        other.message &&
-        linkId(other.message.from, other.message.to) === linkId(message.from, message.to),
-    ).length > 1;
-  if (isCrowded && !isSubject) label.note = '';
+  const onLink = others.filter(it => it.message && linkIdOf(it.message) === linkIdOf(message));
+  if (onLink.length > 1 && !isSubject) label.note = '';
   const box = findRoom(message, label, Math.min(progress, stop), others);
   const kind = `message ${isLost ? 'lost' : colourOf(message)}${fall ? ' falling' : ''}`;
   return {

@@ -21,7 +21,7 @@ const isOverdue = at => t - at > 3 * run.latency || (!DATA.isLive && isAtEnd());
  * @type {(ifAllRun: string) => string}
  */
 const describeReach = ifAllRun => {
-  const running = allNodes().filter(node => !isDown(node)).length;
+  const running = runningNodes().length;
   return running < run.nodes ? `${running} of ${run.nodes}` : ifAllRun;
 };
 
@@ -98,7 +98,7 @@ const valueCell = (node, value) => {
 
 /** @type {(request: Given) => Node | string} How far its value has spread since. */
 const valueResult = ({t: at, value}) => {
-  const running = allNodes().filter(node => !isDown(node));
+  const running = runningNodes();
   if (running.some(isUnread)) return '';
 
   const item = run.workload === 'kafka' ? `0/${value}` : value;
@@ -113,9 +113,7 @@ const valueResult = ({t: at, value}) => {
  * @type {(given: ClientRequest[]) => Given[]}
  */
 const pickValues = given => {
-  const held = allNodes()
-    .filter(node => !isDown(node))
-    .map(node => new Set(valuesOf(node).values));
+  const held = runningNodes().map(node => new Set(valuesOf(node).values));
   /** @type {(request: Given) => boolean} */
   const isMissing = ({value}) => !held.length || held.some(values => !values.has(value));
   const all = [...run.warmValues.map(value => ({t: 0, value})).filter(isMissing), ...given];

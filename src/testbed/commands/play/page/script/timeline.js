@@ -24,7 +24,7 @@ const timeWindow = () => {
 
 const drawTimeline = () => {
   const {start, span, width} = timeWindow();
-  const lanes = run.service ? [...allNodes(), SERVICE] : allNodes();
+  const lanes = allServers();
   const gap = Math.min(18, 170 / lanes.length);
   const [bottom, right] = [lanes.length * gap + 4, GUTTER + width + 12];
   /** @type {(at: number) => number} */

@@ -35,8 +35,7 @@ const describeFaults = () =>
     .slice(0, 4);
 
 /** @type {(value: number) => number[]} The running nodes that do not have a value. */
-const findMissing = value =>
-  allNodes().filter(node => !isDown(node) && !valuesOf(node).values.includes(value));
+const findMissing = value => runningNodes().filter(node => !valuesOf(node).values.includes(value));
 
 /** @type {(node: number, value: number) => Moment | undefined} The last kill that erased it. */
 const findLoss = (node, value) =>
@@ -48,7 +47,7 @@ const findLoss = (node, value) =>
 const explainValue = value => {
   const missing = findMissing(value);
   if (!missing.length) {
-    const running = allNodes().filter(node => !isDown(node));
+    const running = runningNodes();
     const times = running.map(node => firstHad(node, value) ?? 0);
     const last = Math.max(...times);
     return running.length
