@@ -155,6 +155,29 @@ fn a_value_has_a_trace_or_the_report_says_why() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
+fn the_latency_chart_counts_the_points_that_it_leaves_out() {
+    let page = &mut Page::start();
+    open_flood(page, "crowded-chart", "efficient --time-limit 2");
+    page.check(
+        "a short run has all",
+        "!/no room/.test($('charts').textContent)",
+    );
+
+    // A run with too many values for the chart would take long.
+    let count = page.eval_number("JSON.parse($('data').textContent).stable.length");
+    let [few, many] = [count, count + 123.0].map(|count| format!(r#""stable_count":{count},"#));
+    let path = format!("{DIR}/crowded-chart/target/runs/efficient/report.html");
+    let report = fs::read_to_string(&path).unwrap();
+    fs::write(&path, report.replace(&few, &many)).unwrap();
+    page.visit(&format!("file://{path}"));
+    page.check(
+        "a long run says how many it lacks",
+        "$('charts').textContent.includes('The chart has no room for 123 of the values.')",
+    );
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
 fn a_nodes_own_count_is_shown_as_it_was_sent() {
     let page = &mut Page::start();
     let node = write_node("counting.py", COUNTING_NODE);
