@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use super::configuration::{Configuration, count_jointly, find_undecided};
 use super::durable::Record;
 use super::log::LogPart;
-use super::peer::Vote;
+use super::message::Vote;
 use super::{OnTimeout, Replica, Tally};
 
 /// A replica's state in the current term's election.
@@ -204,7 +204,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     ///
     /// With an even number of voters, the first has two votes, so it makes the best leader.
     pub(super) fn hand_back_if_idle(&mut self) {
-        let is_idle = self.is_leading() && self.awaited().is_none();
+        let is_idle = self.is_leading() && !self.is_waiting();
         if is_idle {
             self.hand_back_lead(0);
         }

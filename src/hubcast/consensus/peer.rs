@@ -1,7 +1,7 @@
 //! What a replica knows about another voter. It is not persisted, because later messages restore
 //! it.
 
-use super::log::LogPart;
+use super::message::Vote;
 
 /// How recently a voter has been heard from. Its next message makes it `Responsive`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -40,14 +40,6 @@ pub(super) struct Peer<C, S> {
     pub is_due: bool,
     /// Whether our last message to it is still being delivered, which holds back further ones.
     pub is_receiving: bool,
-}
-
-/// The contents of a [vote](super::Body::Vote), kept until the election is decided.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Vote<C, S> {
-    pub log_term: Option<u64>,
-    pub log: LogPart<C, S>,
-    pub is_admitted: bool,
 }
 
 impl<C, S> Peer<C, S> {

@@ -7,7 +7,7 @@ use std::fmt::Debug;
 
 use super::durable::Record;
 use super::message::{Body, Message};
-use super::peer::{Contact, Peer, Vote};
+use super::peer::{Contact, Peer};
 use super::{Election, Replica, Role};
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
@@ -122,18 +122,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             Body::NewTerm if is_from_leader => self.handle_vote_request(commit),
             // The sender wants the log. A candidate has none yet, and asks for a vote instead.
             Body::NewTerm if is_own_term => self.retransmit(from),
-            Body::Vote {
-                log_term,
-                log,
-                is_admitted,
-            } if is_own_term => {
-                let vote = Vote {
-                    log_term,
-                    log,
-                    is_admitted,
-                };
-                self.handle_vote(from, vote);
-            }
+            Body::Vote(vote) if is_own_term => self.handle_vote(from, vote),
             Body::Ack { end, commands } if own_role == Role::Leader => {
                 self.handle_ack(from, end, commit, commands);
             }

@@ -7,7 +7,7 @@ use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
 
 use super::log::{Entry, LogPart};
-use super::message::{Body, Message};
+use super::message::{Body, Message, Vote};
 use super::{Election, Replica, Role};
 use crate::limits::Limit;
 
@@ -120,14 +120,14 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         // A vote can be long, so each request gets only one.
         let election = std::mem::replace(&mut self.election, Election::None);
         match election {
-            Election::VoteRequested { start } => Body::Vote {
+            Election::VoteRequested { start } => Body::Vote(Vote {
                 log_term: self.durable.log_term,
                 log: LogPart {
                     configuration: Some(self.durable.configuration.clone()),
                     ..self.durable.log.part(start)
                 },
                 is_admitted: self.durable.is_admitted(self.own),
-            },
+            }),
             _ => Body::NewTerm,
         }
     }

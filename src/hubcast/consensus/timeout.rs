@@ -5,29 +5,22 @@
 
 use std::fmt::Debug;
 
-use super::{Awaited, Contact, OnTimeout, Replica, Role};
+use super::{Contact, OnTimeout, Replica, Role};
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// What this replica is waiting for. While this is `Some`, the caller must run a timer, and
-    /// restart it after each timeout or incoming message.
+    /// Whether this replica is waiting for the leader or, if it leads the term, for the others.
+    /// Meanwhile the caller must run a timer, and restart it after each timeout or incoming
+    /// message.
     ///
     /// A leader should time out after little more than a round trip. A follower should wait for
     /// several, because its timeouts trigger an election.
-    pub fn awaited(&self) -> Option<Awaited> {
+    pub fn is_waiting(&self) -> bool {
         let awaits_commit = self.has_pending() || self.durable.commit < self.durable.log.end();
-        let is_waiting = awaits_commit
+        awaits_commit
             || !self.has_joined()
             || self.awaits_admission(self.own)
             || (self.is_watching && !self.is_leading())
-            || self.has_lagging_follower();
-        if !is_waiting {
-            return None;
-        }
-
-        match self.role() {
-            Role::Candidate | Role::Leader => Some(Awaited::Voters),
-            Role::Joining | Role::Follower => Some(Awaited::Leader),
-        }
+            || self.has_lagging_follower()
     }
 
     /// Whether this replica is the leader, and some voter still needs an update from it.
@@ -60,13 +53,13 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     }
 
     /// Handles the expiry of the caller's timer, if the replica is still
-    /// [waiting](Replica::awaited).
+    /// [waiting](Replica::is_waiting).
     ///
     /// A leader always retransmits. Any other voter takes two steps: the first call retransmits,
     /// and the second starts the next term, which has a different leader. Progress in between takes
     /// it back to the first step.
     pub fn handle_timeout(&mut self) {
-        if self.awaited().is_none() {
+        if !self.is_waiting() {
             return;
         }
 

@@ -18,7 +18,7 @@ use std::mem;
 
 use super::wire::{Part, entry_weight};
 use super::{Record, StateMachine};
-use crate::consensus::{self, Body, Entry, LogPart, Message};
+use crate::consensus::{self, Body, Entry, LogPart, Message, Vote};
 use crate::item::Item;
 use crate::limits::{Limit, Limits};
 
@@ -53,7 +53,7 @@ impl<'a, M: StateMachine> Content<'a, M> {
 
     fn of_message(message: &'a mut Message<M::Command, M>) -> Content<'a, M> {
         match &mut message.body {
-            Body::Vote { log, .. } | Body::Append(log) => Content::of_log(log),
+            Body::Vote(Vote { log, .. }) | Body::Append(log) => Content::of_log(log),
             Body::Ack { commands, .. } => Content {
                 commands: Some(commands),
                 ..Content::EMPTY

@@ -135,7 +135,7 @@ impl State {
                 ),
                 (self.left.commands[voter] > 0, Move::Client(voter)),
                 (
-                    self.left.timeouts[voter] > 0 && replica.awaited().is_some(),
+                    self.left.timeouts[voter] > 0 && replica.is_waiting(),
                     Move::Timeout(voter),
                 ),
                 (self.left.restarts > 0, Move::Restart(voter)),
@@ -373,7 +373,7 @@ impl Model for Search {
     fn after_round(&self, state: &State) -> Result<Option<State>, Violation> {
         let nodes = &state.cluster.nodes;
         let waiting: Vec<usize> = (0..nodes.len())
-            .filter(|&voter| nodes[voter].replica.awaited().is_some())
+            .filter(|&voter| nodes[voter].replica.is_waiting())
             .collect();
         if waiting.is_empty() && state.catch_ups().next().is_none() {
             return state.cluster.check_end().map(|()| None);

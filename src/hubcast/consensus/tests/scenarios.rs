@@ -4,7 +4,7 @@
 //! The network then runs without faults, and everything must commit everywhere.
 
 use super::super::log::{Entry, LogPart};
-use super::super::{Body, Message, Replica};
+use super::super::{Body, Message, Replica, Vote};
 use super::node::Mode;
 use super::world::{Random, World};
 
@@ -314,6 +314,15 @@ fn message(term: u64, commit: u64, body: Body<u8, ()>) -> Message<u8, ()> {
     }
 }
 
+/// A vote that counts, with an empty log from this term.
+fn empty_vote(log_term: u64) -> Body<u8, ()> {
+    Body::Vote(Vote {
+        log_term: Some(log_term),
+        log: LogPart::empty(0),
+        is_admitted: true,
+    })
+}
+
 /// Voter 2 acknowledges entries from term 1, so voter 1 led that term before it lost its memory.
 #[test]
 fn candidate_leaves_a_term_that_it_has_already_led() {
@@ -385,11 +394,7 @@ fn new_leader_does_not_splice_another_history_onto_its_own() {
 #[test]
 fn log_missing_committed_entries_is_not_adopted() {
     let mut voter = voter_with_a_commit();
-    let vote = Body::Vote {
-        log_term: Some(2),
-        log: LogPart::empty(0),
-        is_admitted: true,
-    };
+    let vote = empty_vote(2);
     voter.handle_message(1, message(3, 0, vote));
     voter.end_turn();
     assert!(voter.is_leading());
@@ -498,11 +503,7 @@ fn vote_for_a_forgotten_term_elects_nobody() {
     for clock in [1_000_000, 0] {
         let mut replica = Replica::new(3, 1, 0);
         replica.resume(Some(clock));
-        let vote = Body::Vote {
-            log_term: Some(0),
-            log: LogPart::empty(0),
-            is_admitted: true,
-        };
+        let vote = empty_vote(0);
         replica.handle_message(2, message(4, 0, vote));
         replica.end_turn();
         let term = replica.durable().term;

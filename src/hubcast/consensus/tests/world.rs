@@ -206,7 +206,7 @@ impl World {
         for envelope in sent {
             let kind = match envelope.message.body {
                 Body::NewTerm => "NewTerm",
-                Body::Vote { .. } => "Vote",
+                Body::Vote(_) => "Vote",
                 Body::Append(_) => "Append",
                 Body::Ack { .. } => "Ack",
             };
@@ -264,7 +264,7 @@ impl World {
             let present = (0..voters).filter(|voter| away != Some(*voter));
             let nodes = &self.cluster.nodes;
             let mut waiting: Vec<usize> = present
-                .filter(|&voter| nodes[voter].replica.awaited().is_some())
+                .filter(|&voter| nodes[voter].replica.is_waiting())
                 .collect();
             let is_done = match away {
                 None => waiting.is_empty(),

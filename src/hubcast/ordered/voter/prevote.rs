@@ -14,7 +14,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::consensus::{Body, Message, Replica, is_majority};
+use crate::consensus::{Body, Message, Replica, Vote, is_majority};
 use crate::item::Item;
 use crate::limits::{Limit, Limits};
 use crate::ordered::transport::Pong;
@@ -43,7 +43,7 @@ const TRANSFER_PATIENCE: Duration = Duration::from_secs(4);
 /// Whether a message is a vote for a candidate that lacks much of the committed log. Clients would
 /// have to wait for a majority to catch it up, so the voter should run for election itself.
 pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits) -> bool {
-    let Body::Vote { log, .. } = &message.body else {
+    let Body::Vote(Vote { log, .. }) = &message.body else {
         return false;
     };
 
@@ -97,8 +97,7 @@ impl PreVote {
     /// Restarts the wait if the replica has made progress.
     pub fn update<C: Item + Eq, S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
         let durable = replica.durable();
-        let is_waiting = replica.awaited().is_some();
-        let progress = is_waiting.then_some(Progress {
+        let progress = replica.is_waiting().then_some(Progress {
             term: durable.term,
             log_term: durable.log_term,
             commit: durable.commit,

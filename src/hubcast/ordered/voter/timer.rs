@@ -113,7 +113,7 @@ impl<C: Item + Eq> Timer<C> {
 
     /// Keeps the timer running while `replica` is waiting for something, and stops it otherwise.
     pub fn update<S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
-        if replica.awaited().is_none() {
+        if !replica.is_waiting() {
             self.expires_at = None;
             self.timeout = self.base_timeout;
             return;

@@ -5,7 +5,7 @@
 
 use super::Part;
 use crate::cluster::ClusterId;
-use crate::consensus::{Body, Configuration, Entry, LogPart, Message, Record, Snapshot};
+use crate::consensus::{Body, Configuration, Entry, LogPart, Message, Record, Snapshot, Vote};
 use crate::item::{Item, crc32, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
 use crate::message::Fields;
@@ -22,17 +22,13 @@ pub(super) fn write_message<C: Item, S: Item>(message: &Message<C, S>, out: &mut
 
     match &message.body {
         Body::NewTerm => {}
-        Body::Vote {
-            log_term,
-            log,
-            is_admitted,
-        } => {
-            match log_term {
-                Some(term) => out.count("log_term", *term),
+        Body::Vote(vote) => {
+            match vote.log_term {
+                Some(term) => out.count("log_term", term),
                 None => out.value("log_term", &Json::Null),
             }
-            out.value("counts", &Json::Bool(*is_admitted));
-            write_log(log, out.field("vote"));
+            out.value("counts", &Json::Bool(vote.is_admitted));
+            write_log(&vote.log, out.field("vote"));
         }
         Body::Append(part) => write_log(part, out.field("append")),
         Body::Ack { end, commands } => {
@@ -51,11 +47,11 @@ pub(super) fn read_message<C: Item, S: Item>(json: &Json<'_>) -> Option<Message<
     let body = if let Some(part) = json.get("append") {
         Body::Append(read_log(part)?)
     } else if let Some(log) = json.get("vote") {
-        Body::Vote {
+        Body::Vote(Vote {
             log_term: fields.optional("log_term", Fields::count).ok()?,
             log: read_log(log)?,
             is_admitted: fields.flag("counts").ok()?,
-        }
+        })
     } else if json.get("ack").is_some() {
         Body::Ack {
             end: fields.count("ack").ok()?,
