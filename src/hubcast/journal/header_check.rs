@@ -19,14 +19,10 @@ impl Header<'_> {
     ///
     /// Any other line may belong to a file that is not a journal, and must not be discarded.
     pub(super) fn is_torn(&self, line: &[u8]) -> bool {
-        for (_, workload) in Name::ALL {
-            for version in VERSION_WITHOUT_WORKLOAD..=VERSION {
-                if self.is_fragment(line, version, workload) {
-                    return true;
-                }
-            }
-        }
-        false
+        Name::ALL.into_iter().any(|(_, workload)| {
+            (VERSION_WITHOUT_WORKLOAD..=VERSION)
+                .any(|version| self.is_fragment(line, version, workload))
+        })
     }
 
     /// Whether `line` is a fragment of this node's header for `version` and `workload`.

@@ -188,10 +188,9 @@ impl<M: StateMachine> OrderedCommands<M> {
 
     /// Gives the voter a snapshot if the log has outgrown the state.
     fn compact_if_due(&mut self, now: Instant) {
-        let Some(voter) = &mut self.voter else {
-            return;
-        };
-        if let Some(end) = self.log_size.poll_compaction(&self.machine, &self.limits) {
+        if let Some(voter) = &mut self.voter
+            && let Some(end) = self.log_size.poll_compaction(&self.machine, &self.limits)
+        {
             voter.compact(now, end, self.machine.clone());
         }
     }

@@ -18,6 +18,19 @@ impl Random {
     }
 }
 
+/// Parses an item's JSON.
+pub fn read_item<I: Item>(text: &str) -> I {
+    let json = Json::parse(text.as_bytes()).unwrap();
+    I::read(&json).unwrap_or_else(|| panic!("{text} should be {}", I::WHAT))
+}
+
+/// An item's JSON.
+pub fn write_item(item: &impl Item) -> String {
+    let mut text = Vec::new();
+    item.write(&mut text);
+    String::from_utf8(text).unwrap()
+}
+
 /// Returns the items that three nodes spread while they handle random `requests`. In each round
 /// every node also merges about half of all earlier items.
 fn generate_items<W: Workload>(requests: &[&str], random: &mut Random) -> Vec<W::Item> {
@@ -202,7 +215,7 @@ fn a_neighbour_that_lacks_a_few_sparse_values_is_sent_few() {
 #[test]
 fn a_neighbour_that_lacks_a_few_of_many_registers_is_sent_few() {
     let write = |clock: u64| {
-        let number = |number: u64| verbatim::Verbatim::from_json(&Json::Int(number as i64));
+        let number = |number: u64| Verbatim::from_json(&Json::Int(number as i64));
         txn::Committed {
             stamp: [clock, 0, 1],
             writes: [(number(clock % 5000), number(clock))].into(),

@@ -107,12 +107,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         let has_costly_vote = messages
             .iter()
             .any(|(_, message)| is_costly_vote(message, &self.limits));
-        if has_costly_vote {
-            let is_candidate = replica.stand_for_election();
-            if is_candidate {
-                replica.end_turn();
-                messages = iter::from_fn(|| replica.poll_transmit()).collect();
-            }
+        if has_costly_vote && replica.stand_for_election() {
+            replica.end_turn();
+            messages = iter::from_fn(|| replica.poll_transmit()).collect();
         }
 
         // A request for admission goes with every message to the leader, and shares its retries.
@@ -133,12 +130,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         };
         let records: Vec<_> = iter::from_fn(|| replica.poll_record()).collect();
 
-        let has_lost_memory = records
-            .iter()
-            .any(|record| matches!(record, Record::MemoryLoss));
-        if has_lost_memory {
-            self.needs_reset = true;
-        }
+        self.needs_reset |= records.contains(&Record::MemoryLoss);
         records
     }
 }

@@ -118,11 +118,7 @@ impl Topic {
     /// The number of items: one per entry, and one for the committed offset.
     pub fn count_items(&self) -> usize {
         let after_gap = self.after_gap.as_ref().map_or(0, |entries| entries.len());
-        let entries = self.entries.len() + after_gap;
-        match self.committed() {
-            Some(_) => entries + 1,
-            None => entries,
-        }
+        self.entries.len() + after_gap + usize::from(self.committed().is_some())
     }
 }
 

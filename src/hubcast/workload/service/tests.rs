@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::item::verbatim::Verbatim;
-use crate::json::Json;
 use crate::limits::Limit;
 use crate::ordered::StateMachine;
 use crate::ordered::test_cluster::LogCluster;
 use crate::stdio::MAX_LINE;
 use crate::test_text::Text;
 use crate::workload::lin_kv::{self, LinKv};
+use crate::workload::tests::{read_item, write_item};
 
 impl LogCluster<LinKv> {
     /// Starts a cluster whose nodes have measured a round trip of this many milliseconds.
@@ -141,13 +140,11 @@ fn voter_recovers_its_reply_from_a_snapshot() {
 }
 
 fn command(number: u64, first_waiting: u64, body: &str) -> Command<lin_kv::Command> {
-    let body = format!("{{{body}}}");
-    let json = Json::parse(body.as_bytes()).unwrap();
     Command {
         origin: crate::ordered::Origin::new(3, 17, number),
         first_waiting,
         equality: Equality::Value,
-        command: Item::read(&json).unwrap_or_else(|| panic!("{body} should be a command")),
+        command: read_item(&format!("{{{body}}}")),
     }
 }
 
@@ -160,8 +157,7 @@ fn command_logged_twice_is_executed_once() {
     state.apply(&command(1, 0, CAS));
     assert_eq!(state.apply(&write), None);
     assert_eq!(state.recall(&write), first);
-    let values = Vec::from_iter(state.service.iter().map(|(_, value)| value.text()));
-    assert_eq!(values, ["2"]);
+    assert_eq!(write_item(&state.service), "[[1,2]]");
 }
 
 #[test]
@@ -270,22 +266,20 @@ fn rejection_names_the_exceeded_limit() {
 #[ignore = "slow: ./run.sh test-long"]
 fn a_full_store_rejects_only_new_keys_and_names_its_limit() {
     let mut registers = lin_kv::Registers::default();
-    let mut execute = |key: usize, length: usize| {
+    let mut write = |key: usize, length: usize| {
         let command = command(0, 0, &sized_write(key, length)).command;
-        let mut result = Ok(());
-        Verbatim::from_object(|reply| result = registers.execute(&command, Equality::Value, reply));
-        result
+        execute(&mut registers, &command, Equality::Value).map(drop)
     };
     let mut keys = 0..;
     let refusal = keys
-        .find_map(|key| execute(key, MAX_COMMAND - 10).err())
+        .find_map(|key| write(key, MAX_COMMAND - 10).err())
         .unwrap();
     let count = MAX_STATE / MAX_COMMAND;
     assert_eq!(keys.start, count + 1);
     refusal.text.assert_contains("limit is 67108864");
     // Existing keys can still be overwritten.
-    assert_eq!(execute(0, 1), Ok(()));
-    assert_eq!(execute(count, 1), Ok(()));
+    assert_eq!(write(0, 1), Ok(()));
+    assert_eq!(write(count, 1), Ok(()));
 }
 
 fn sized_write(key: usize, length: usize) -> String {
