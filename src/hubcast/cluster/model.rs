@@ -302,16 +302,11 @@ fn without_journals_the_first_voter_that_counts_breaks_a_tie() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_three_voter_census_is_safe_and_terminates() {
+    let timeouts = full_or_reduced(1, 0);
     for owners in [[0, 0, 1], [0, 1, 0], [1, 0, 0]] {
         for lists in [[3, 3], [1, 3], [3, 1], [2, 3], [3, 2], [3, 5], [5, 3]] {
             for wiped in [None, Some(0), Some(1), Some(2)] {
-                check(
-                    Storage::Journals,
-                    owners,
-                    lists,
-                    wiped,
-                    (full_or_reduced(1, 0), 0),
-                );
+                check(Storage::Journals, owners, lists, wiped, (timeouts, 0));
             }
         }
     }
@@ -321,15 +316,10 @@ fn every_three_voter_census_is_safe_and_terminates() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_census_without_journals_ends_in_one_cluster() {
+    let timeouts = full_or_reduced(1, 0);
     for owners in [[0, 0, 1], [0, 1, 0], [1, 0, 0]] {
         for wiped in [None, Some(0), Some(1), Some(2)] {
-            check(
-                Storage::Memory,
-                owners,
-                [3, 3],
-                wiped,
-                (full_or_reduced(1, 0), 0),
-            );
+            check(Storage::Memory, owners, [3, 3], wiped, (timeouts, 0));
         }
     }
 }

@@ -240,12 +240,7 @@ mod tests {
     #[test]
     fn long_log_overlapping_the_snapshot_keeps_its_position() {
         let commands = long_commands(9, MAX_PART / 2).into_iter();
-        let part = LogPart {
-            snapshot: None,
-            start: 0,
-            entries: commands.map(Entry::Command).collect(),
-            configuration: None,
-        };
+        let part = LogPart::new(0, commands.map(Entry::Command).collect());
         let record = consensus::Record::Log { term: 1, part };
         let parts: Vec<Record<M>> = split_record::<M>(record.clone(), &Limits::default()).collect();
         assert!(parts.len() > 2);

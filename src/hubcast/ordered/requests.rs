@@ -346,71 +346,69 @@ impl<C: Clone> Requests<C> {
 mod tests {
     use super::*;
 
+    /// Adds a request of 10 bytes, whose client and `msg_id` have the command's number.
+    fn insert<C: Clone>(requests: &mut Requests<C>, millis: u64, number: u64, command: Option<C>) {
+        let line = format!(r#"{{"src":"c{number}","dest":"n0","body":{{"msg_id":{number}}}}}"#);
+        let json = Json::parse(line.as_bytes()).unwrap();
+        let request = Message::read(&json).unwrap();
+        requests.insert(Instant::from_millis(millis), number, &request, 10, command);
+    }
+
+    /// Expires the requests that are due, and returns the errors sent.
+    fn expire(requests: &mut Requests<()>, now: Instant) -> String {
+        let mut out = Vec::new();
+        let mut effects = Effects::<()>::new(now, "n0", &mut out);
+        requests.expire(&mut effects, || "no offset yet".into());
+        String::from_utf8(out).unwrap()
+    }
+
     #[test]
     fn request_gets_one_result_or_an_indefinite_error() {
         let mut requests = Requests::<()>::default();
-        for (at, number) in [(100, 3), (200, 4)] {
-            let line = format!(r#"{{"src":"c{number}","dest":"n0","body":{{"msg_id":{number}}}}}"#);
-            let json = Json::parse(line.as_bytes()).unwrap();
-            let request = Message::read(&json).unwrap();
-            requests.insert(Instant::from_millis(at), number, &request, 10, None);
-        }
+        insert(&mut requests, 100, 3, None);
+        insert(&mut requests, 200, 4, None);
         let now = Instant::from_millis(4600);
         assert_eq!(requests.first_waiting(), Some(3));
         assert_eq!(requests.poll_timeout(), Some(now));
         assert_eq!(requests.take(now, 4).unwrap().name, "c4");
         assert!(requests.take(now, 4).is_none());
-        let mut out = Vec::new();
-        requests.expire(&mut Effects::<()>::new(now, "n0", &mut out), || {
-            "no offset yet".into()
-        });
+        let sent = expire(&mut requests, now);
         assert_eq!(requests.poll_timeout(), None);
         let error = r#""type":"error","in_reply_to":3,"code":0,"text":"no offset yet""#;
         let expected = format!("{{\"src\":\"n0\",\"dest\":\"c3\",\"body\":{{{error}}}}}\n");
-        assert_eq!(String::from_utf8(out), Ok(expected));
+        assert_eq!(sent, expected);
     }
 
     /// The node first hears from a neighbour, and guesses the round trip, as the request expires.
     #[test]
     fn error_is_still_sent_in_the_last_instant_of_a_clients_patience() {
-        let json = Json::parse(br#"{"src":"c1","dest":"n0","body":{"msg_id":1}}"#).unwrap();
         let mut requests = Requests::<()>::default();
-        requests.insert(Instant::ZERO, 1, &Message::read(&json).unwrap(), 10, None);
+        insert(&mut requests, 0, 1, None);
         requests.set_client_timeout(DEFAULT_TIMEOUT, (DEFAULT_TIMEOUT - MAX_WAIT) * 2);
 
-        let mut out = Vec::new();
-        let mut effects = Effects::<()>::new(Instant::ZERO + MAX_WAIT, "n0", &mut out);
-        requests.expire(&mut effects, String::new);
+        let out = expire(&mut requests, Instant::ZERO + MAX_WAIT);
         assert!(!out.is_empty(), "the client should get an error");
     }
 
     #[test]
     fn result_after_the_deadline_corrects_a_stale_round_trip() {
-        let json = Json::parse(br#"{"src":"c1","dest":"n5","body":{"msg_id":1}}"#).unwrap();
-        let request = Message::read(&json).unwrap();
         let (at, stale) = (Instant::from_millis, Duration::from_secs(8));
         let mut requests = Requests::<()>::default();
         requests.set_client_timeout(DEFAULT_TIMEOUT, stale);
-        requests.insert(at(0), 1, &request, 10, None);
+        insert(&mut requests, 0, 1, None);
         assert_eq!(requests.poll_timeout(), Some(at(750)));
-        let mut out = Vec::new();
-        requests.expire(
-            &mut Effects::<()>::new(at(750), "n5", &mut out),
-            String::new,
-        );
+        expire(&mut requests, at(750));
         requests.take(at(800), 1);
 
         requests.set_client_timeout(DEFAULT_TIMEOUT, stale);
-        requests.insert(at(1000), 2, &request, 10, None);
+        insert(&mut requests, 1000, 2, None);
         assert_eq!(requests.poll_timeout(), Some(at(1000 + 5000 - 800 - 250)));
     }
 
     #[test]
     fn slow_result_after_a_retry_increases_the_timeout() {
-        let json = Json::parse(br#"{"src":"c1","dest":"n5","body":{"msg_id":1}}"#).unwrap();
-        let request = Message::read(&json).unwrap();
         let mut requests = Requests::default();
-        requests.insert(Instant::ZERO, 1, &request, 10, Some('a'));
+        insert(&mut requests, 0, 1, Some('a'));
         assert_eq!(
             requests.take_overdue(Instant::ZERO + INITIAL_TIMEOUT),
             ['a']
@@ -418,7 +416,7 @@ mod tests {
         requests.take(Instant::from_millis(2000), 1);
 
         // An equally slow result now arrives before the next command is retried.
-        requests.insert(Instant::from_millis(2000), 2, &request, 10, Some('b'));
+        insert(&mut requests, 2000, 2, Some('b'));
         assert_eq!(requests.poll_timeout(), Some(Instant::from_millis(4500)));
     }
 }

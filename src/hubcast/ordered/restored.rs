@@ -103,17 +103,13 @@ fn uncommitted_as_leader<M: StateMachine>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ordered::test_cluster::node_info;
     use crate::workload::log::Offsets;
 
     fn past(records: &[Record<Offsets>]) -> Past<<Offsets as StateMachine>::Command, Offsets> {
         let mut restored = RestoredRecords::<Offsets>::default();
         records.iter().for_each(|record| restored.add(record));
-        restored.take(NodeInfo {
-            index: 1,
-            nodes: 3,
-            is_root: false,
-            epoch: 7,
-        })
+        restored.take(node_info(1, 3, 7))
     }
 
     #[test]

@@ -11,6 +11,7 @@ use crate::time::Instant;
 use crate::workload::Workload;
 use crate::workload::lin_kv::Registers;
 use crate::workload::service::State;
+use crate::workload::tests::{read_item, write_item};
 
 /// A cluster that delivers items instantly and in order.
 pub struct LogCluster<W: Workload> {
@@ -62,12 +63,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
         if let Some(id) = self.ids[node].filter(|_| !self.journals[node].is_empty()) {
             member.adopt(id);
         }
-        let info = NodeInfo {
-            index: node,
-            nodes: self.nodes.len(),
-            is_root: node == 0,
-            epoch,
-        };
+        let info = node_info(node, self.nodes.len(), epoch);
         self.nodes[node].begin(info, self.now);
     }
 
@@ -81,11 +77,9 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
         let result = act(&mut self.nodes[node], &mut effects);
         self.ids[node] = self.nodes[node].member().unwrap().cluster();
         for item in effects.items {
-            let mut text = Vec::new();
-            item.write(&mut text);
+            let text = write_item(&item);
             self.longest = self.longest.max(text.len());
-            let json = Json::parse(&text).unwrap();
-            assert_eq!(W::Item::read(&json).as_ref(), Some(&item));
+            assert_eq!(read_item::<I>(&text), item);
             if !matches!(item.route(), Route::To(_)) {
                 self.journals[node].push(item.clone());
             }
@@ -153,13 +147,23 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
     }
 }
 
+/// Node `index` of `nodes`, in a tree whose root is node 0.
+pub fn node_info(index: usize, nodes: usize, epoch: u64) -> NodeInfo {
+    NodeInfo {
+        index,
+        nodes,
+        is_root: index == 0,
+        epoch,
+    }
+}
+
 /// Builds `count` `lin-kv` writes from node 1, each with a value of `bytes` bytes.
 pub fn long_commands(count: u64, bytes: usize) -> Vec<CommandOf<State<Registers>>> {
     let value = "x".repeat(bytes);
     let command = |number: u64| {
         let body = format!(r#"{{"type":"write","key":{number},"value":"{value}"}}"#);
         let command = format!(r#"{{"origin":[1,17,{number}],"first":0,"command":{body}}}"#);
-        Item::read(&Json::parse(command.as_bytes()).unwrap()).unwrap()
+        read_item(&command)
     };
     (0..count).map(command).collect()
 }

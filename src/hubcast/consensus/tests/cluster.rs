@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::super::quorum::Tally;
 use super::super::{Entry, Founding, LogPart, Record, Replica};
 use super::node::{AdmissionRequest, Command, Envelope, Mode, Node, State};
+pub use crate::hubcast::model_checker::Violation;
 
 /// An input to a voter.
 #[derive(Clone, Debug)]
@@ -18,24 +19,14 @@ pub enum Input {
     Timeout,
     /// A timeout while the caller takes the pending commands for delivered, rightly or not.
     TimeoutAfterDelivery,
-    /// The caller has the pending commands retransmitted, because they have waited for too long.
-    RetryCommands,
+    /// The caller calls this method of the replica.
+    Call(fn(&mut Replica<Command, State>)),
     /// The caller gets the last of the data that the committed entries stand for.
     CatchUp,
-    /// The caller has all unanswered messages retransmitted between timeouts.
-    RepeatMessages,
-    /// The voter runs for election, as it does rather than send a costly vote.
-    Stand,
-    /// A busy leader returns leadership to the first voter.
-    HandBack,
     /// The process restarts with its disk.
     Restart,
     /// A majority has verified the disk of a restarted process, which cannot trust its terms yet.
     Resume,
-    /// Every voter has verified the disk, either at once or after the process has resumed.
-    Verified {
-        has_resumed: bool,
-    },
     /// The process restarts without its disk.
     Forget,
     /// The process restarts without its disk, and has yet to hear the cluster's ID.
@@ -55,13 +46,10 @@ pub enum Input {
     EndOfTurn,
 }
 
-/// A description of a broken invariant.
-pub type Violation = String;
-
 /// All voters, and the results that their clients have seen.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ReplicaGroup {
-    mode: Mode,
+    pub mode: Mode,
     pub nodes: Vec<Node>,
     /// The nodes that have been removed from the list. They keep their disks.
     removed: Vec<Node>,
@@ -93,14 +81,7 @@ impl ReplicaGroup {
         ReplicaGroup {
             mode,
             nodes: replicas.map(|replica| Node::new(mode, replica)).collect(),
-            removed: Vec::new(),
-            observed: BTreeMap::new(),
-            lost_by: BTreeMap::new(),
-            excused: BTreeSet::new(),
-            losses: 0,
-            incarnations: BTreeSet::new(),
-            caught_up: BTreeSet::new(),
-            compacted: 0,
+            ..ReplicaGroup::default()
         }
     }
 
@@ -186,21 +167,13 @@ impl ReplicaGroup {
                 node.replica.are_commands_delivered = matches!(input, Input::TimeoutAfterDelivery);
                 node.replica.handle_timeout();
             }
-            Input::RetryCommands => node.replica.retry_commands(),
-            Input::RepeatMessages => node.replica.repeat_messages(),
-            Input::Stand => _ = node.replica.stand_for_election(),
-            Input::HandBack => node.replica.hand_back_lead(0),
+            Input::Call(call) => call(&mut node.replica),
             Input::Resume => node.replica.resume(Some(epoch)),
-            Input::Verified { has_resumed: false } => node.replica.resume(None),
-            Input::Verified { has_resumed: true } => node.replica.trust_memory(),
             Input::CatchUp => node.is_caught_up = true,
             Input::Delivering(to, is_running) => node.replica.set_receiving(to, is_running),
             Input::Restart => node.restart_from_disk(voters, voter),
             Input::Stale => {
-                let part = LogPart {
-                    entries: vec![Entry::founding(99)],
-                    ..LogPart::empty(0)
-                };
+                let part = LogPart::new(0, vec![Entry::founding(99)]);
                 let term = (10 * voters + voter) as u64;
                 let disk = vec![Record::Log { term, part }];
                 node.restart(Replica::restore(voters, voter, disk.clone()), disk);

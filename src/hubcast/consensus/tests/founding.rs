@@ -4,10 +4,7 @@ use super::super::{Body, Entry, Founding, LogPart, Message, Record};
 use super::TestReplica;
 
 fn dead_log() -> LogPart<u32, Vec<u32>> {
-    LogPart {
-        entries: vec![Entry::founding(99)],
-        ..LogPart::empty(0)
-    }
+    LogPart::new(0, vec![Entry::founding(99)])
 }
 
 #[test]
@@ -15,14 +12,7 @@ fn dead_log_in_a_message_is_ignored() {
     let mut replica = TestReplica::new(3, 0, 0);
     replica.set_founding(Founding::Founded(1));
     let before = replica.durable().clone();
-    let message = Message {
-        incarnation: 0,
-        peer: 0,
-        term: 8,
-        commit: 0,
-        is_everywhere: false,
-        body: Body::Append(dead_log()),
-    };
+    let message = Message::new(8, 0, Body::Append(dead_log()));
     replica.handle_message(2, message);
     replica.end_turn();
     assert_eq!(*replica.durable(), before);

@@ -15,6 +15,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use super::Replica;
 use super::cluster::{Input, ReplicaGroup, Violation};
 use super::node::{AdmissionRequest, Envelope, Mode, Node};
 use super::world::World;
@@ -171,6 +172,7 @@ impl State {
     }
 
     fn take(&mut self, step: Move) -> Result<(), Violation> {
+        let arrival = |sent: &Envelope| (sent.to, Input::Message(Box::new(sent.clone())));
         let (voter, input) = match step {
             Move::Drop(index) => {
                 self.in_flight.swap_remove(index);
@@ -178,18 +180,12 @@ impl State {
             }
             Move::Deliver(index) => {
                 let (_, envelope) = self.in_flight.swap_remove(index);
-                (
-                    envelope.to,
-                    Input::Message(Box::new(Envelope::clone(&envelope))),
-                )
+                arrival(&envelope)
             }
             Move::Duplicate(index) => {
                 self.left.duplicates -= 1;
                 let (_, envelope) = &self.in_flight[index];
-                (
-                    envelope.to,
-                    Input::Message(Box::new(Envelope::clone(envelope))),
-                )
+                arrival(envelope)
             }
             Move::BeginTransfer(index) => {
                 self.left.transfers -= 1;
@@ -217,7 +213,7 @@ impl State {
             }
             Move::RetryCommands(voter) => {
                 self.left.retries -= 1;
-                (voter, Input::RetryCommands)
+                (voter, Input::Call(Replica::retry_commands))
             }
             Move::Client(voter) => {
                 self.left.commands[voter] -= 1;
@@ -295,11 +291,7 @@ struct Situation {
 
 impl Situation {
     fn initial(&self, mode: Mode) -> State {
-        let mut world = World::new(mode, 3);
-        let steps = self.steps.split(',').map(str::trim);
-        for step in steps.filter(|step| !step.is_empty()) {
-            world.step(step).unwrap();
-        }
+        let world = World::after(mode, 3, self.steps);
         let messages = world.messages().cloned().map(Arc::new);
         State {
             in_flight: messages

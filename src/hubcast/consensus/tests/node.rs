@@ -14,9 +14,10 @@ pub type Command = u32;
 pub const LARGE: Command = 1_000_000;
 
 /// How the replicas are configured.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Mode {
     /// As in every node; see [`Replica::for_node`].
+    #[default]
     Node,
     /// As the library's public constructors leave them.
     Public,

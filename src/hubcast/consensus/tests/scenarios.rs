@@ -16,17 +16,9 @@ fn play(voters: usize, steps: &str) {
 
 /// Runs the steps, then lets the cluster settle.
 fn play_in(mode: Mode, voters: usize, steps: &str) {
-    let mut world = World::new(mode, voters);
-    let result = steps
-        .split(',')
-        .try_for_each(|step| world.step(step.trim()))
-        .and_then(|()| world.settle(&mut Random::new(1), None));
-    if let Err(violation) = result {
-        panic!(
-            "{mode:?} mode: {violation}\nafter the steps: {}",
-            world.steps.join(", ")
-        );
-    }
+    let mut world = World::after(mode, voters, steps);
+    let result = world.settle(&mut Random::new(1), None);
+    world.expect_ok(result);
 }
 
 /// The ID that voter 0 proposed in isolation loses to the majority's.
@@ -303,17 +295,6 @@ fn second_of_two_voters_cannot_commit_alone() {
     play(2, "client 1 a, lose 0, timeout 1 6, waiting 1 a");
 }
 
-fn message(term: u64, commit: u64, body: Body<u8, ()>) -> Message<u8, ()> {
-    Message {
-        term,
-        commit,
-        incarnation: 0,
-        peer: 0,
-        is_everywhere: false,
-        body,
-    }
-}
-
 /// A vote that counts, with an empty log from this term.
 fn empty_vote(log_term: u64) -> Body<u8, ()> {
     Body::Vote(Vote {
@@ -327,10 +308,10 @@ fn empty_vote(log_term: u64) -> Body<u8, ()> {
 #[test]
 fn candidate_leaves_a_term_that_it_has_already_led() {
     let mut voter = Replica::<u8, ()>::new(3, 1, 0);
-    voter.handle_message(0, message(1, 0, Body::NewTerm));
+    voter.handle_message(0, Message::new(1, 0, Body::NewTerm));
     assert_eq!(voter.durable().term, 1);
     let commands = Vec::new();
-    voter.handle_message(2, message(1, 0, Body::Ack { end: 1, commands }));
+    voter.handle_message(2, Message::new(1, 0, Body::Ack { end: 1, commands }));
     assert_eq!(voter.durable().term, 2);
 }
 
@@ -340,7 +321,7 @@ fn voter_with_a_commit() -> Replica<u8, ()> {
     voter.propose(7);
     voter.end_turn();
     let commands = Vec::new();
-    voter.handle_message(1, message(0, 0, Body::Ack { end: 1, commands }));
+    voter.handle_message(1, Message::new(0, 0, Body::Ack { end: 1, commands }));
     voter.end_turn();
     assert_eq!(voter.durable().commit, 1);
     voter
@@ -349,11 +330,11 @@ fn voter_with_a_commit() -> Replica<u8, ()> {
 /// The reply is the only way for the sender to learn that its clock was set back.
 #[test]
 fn old_incarnation_is_told_about_the_latest_one() {
-    let mut voter = Replica::new(3, 1, 0);
+    let mut voter = Replica::<u8, ()>::new(3, 1, 0);
     let mut replies_to = |incarnation| {
         let request = Message {
             incarnation,
-            ..message(0, 0, Body::NewTerm)
+            ..Message::new(0, 0, Body::NewTerm)
         };
         voter.handle_message(2, request);
         voter.end_turn();
@@ -369,12 +350,9 @@ fn old_incarnation_is_told_about_the_latest_one() {
 #[test]
 fn new_leader_does_not_splice_another_history_onto_its_own() {
     let mut other = Replica::new(3, 1, 0);
-    let log = LogPart {
-        entries: vec![Entry::Command(8), Entry::Command(9)],
-        ..LogPart::empty(0)
-    };
-    other.handle_message(2, message(2, 1, Body::Append(log)));
-    other.handle_message(0, message(3, 1, Body::NewTerm));
+    let log = LogPart::new(0, vec![Entry::Command(8), Entry::Command(9)]);
+    other.handle_message(2, Message::new(2, 1, Body::Append(log)));
+    other.handle_message(0, Message::new(3, 1, Body::NewTerm));
     other.end_turn();
     let mut sent = std::iter::from_fn(|| other.poll_transmit());
     let (_, vote) = sent.find(|(to, _)| *to == 0).unwrap();
@@ -395,7 +373,7 @@ fn new_leader_does_not_splice_another_history_onto_its_own() {
 fn log_missing_committed_entries_is_not_adopted() {
     let mut voter = voter_with_a_commit();
     let vote = empty_vote(2);
-    voter.handle_message(1, message(3, 0, vote));
+    voter.handle_message(1, Message::new(3, 0, vote));
     voter.end_turn();
     assert!(voter.is_leading());
     assert_eq!(voter.durable().log.end(), 1);
@@ -504,7 +482,7 @@ fn vote_for_a_forgotten_term_elects_nobody() {
         let mut replica = Replica::new(3, 1, 0);
         replica.resume(Some(clock));
         let vote = empty_vote(0);
-        replica.handle_message(2, message(4, 0, vote));
+        replica.handle_message(2, Message::new(4, 0, vote));
         replica.end_turn();
         let term = replica.durable().term;
         assert!(
@@ -522,14 +500,11 @@ fn vote_for_a_forgotten_term_elects_nobody() {
 #[test]
 fn leader_does_not_hand_back_while_large_entries_are_uncommitted() {
     for (command, leader) in [("b", 0), ("B", 1)] {
-        let mut world = World::new(Mode::Node, 3);
         let steps = format!(
             "client 1 a, timeout 1 2, 1>0 NewTerm, 0>1 Vote, 1>0 Append, 0>1 Ack, \
              client 1 {command}, hand-back 1"
         );
-        for step in steps.split(", ") {
-            world.step(step).unwrap();
-        }
+        let world = World::after(Mode::Node, 3, &steps);
         assert_eq!(world.cluster.nodes[1].replica.leader(), leader);
     }
 }

@@ -32,11 +32,12 @@
 
 use std::collections::BTreeMap;
 
-use super::super::{Body, Record};
+use super::super::{Body, Record, Replica};
 use super::cluster::{Input, ReplicaGroup, Violation};
 use super::node::{Command, Envelope, LARGE, Mode, Node, State};
 pub use crate::test_random::Random;
 
+#[derive(Default)]
 pub struct World {
     pub cluster: ReplicaGroup,
     /// Every message ever sent, by name.
@@ -65,12 +66,26 @@ impl World {
     pub fn new(mode: Mode, voters: usize) -> World {
         World {
             cluster: ReplicaGroup::new(mode, voters),
-            sent: BTreeMap::new(),
-            counts: BTreeMap::new(),
-            copies: BTreeMap::new(),
-            in_flight: Vec::new(),
-            steps: Vec::new(),
+            ..World::default()
         }
+    }
+
+    /// A new world after these steps, which are separated by commas.
+    pub fn after(mode: Mode, voters: usize, steps: &str) -> World {
+        let mut world = World::new(mode, voters);
+        for step in steps.split_terminator(',') {
+            let result = world.step(step.trim());
+            world.expect_ok(result);
+        }
+        world
+    }
+
+    /// Panics on a violation, with the steps that led to it.
+    pub fn expect_ok<T>(&self, result: Result<T, Violation>) -> T {
+        result.unwrap_or_else(|violation| {
+            let (mode, steps) = (self.cluster.mode, self.steps.join(", "));
+            panic!("{mode:?} mode: {violation}\nafter the steps: {steps}")
+        })
     }
 
     /// Parses the sender and receiver from a message's name.
@@ -117,11 +132,11 @@ impl World {
                 Input::Timeout
             }
             "delivered" => Input::TimeoutAfterDelivery,
-            "retry" => Input::RetryCommands,
+            "retry" => Input::Call(Replica::retry_commands),
             "hear-id" => Input::ClusterId(self.cluster.nodes.iter().find_map(Node::cluster)),
-            "repeat" => Input::RepeatMessages,
-            "stand" => Input::Stand,
-            "hand-back" => Input::HandBack,
+            "repeat" => Input::Call(Replica::repeat_messages),
+            "stand" => Input::Call(|replica| _ = replica.stand_for_election()),
+            "hand-back" => Input::Call(|replica| replica.hand_back_lead(0)),
             "transfer" => Input::Delivering(command.unwrap() as usize, true),
             "transferred" => Input::Delivering(command.unwrap() as usize, false),
             "behind" => {
@@ -130,9 +145,9 @@ impl World {
             }
             "catch-up" => Input::CatchUp,
             "restart" => Input::Restart,
-            "verified" => Input::Verified { has_resumed: false },
+            "verified" => Input::Call(|replica| replica.resume(None)),
             "resume" => Input::Resume,
-            "trust" => Input::Verified { has_resumed: true },
+            "trust" => Input::Call(Replica::trust_memory),
             "forget" => Input::Forget,
             "wipe" => Input::Wipe,
             "rewind" => Input::Rewind,

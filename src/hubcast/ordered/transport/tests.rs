@@ -3,7 +3,7 @@
 use super::*;
 use crate::consensus::{Body, Entry, LogPart, Message};
 use crate::limits::Limit;
-use crate::ordered::test_cluster::long_commands;
+use crate::ordered::test_cluster::{long_commands, node_info};
 use crate::workload::lin_kv::Registers;
 use crate::workload::service::State;
 
@@ -13,33 +13,18 @@ const NOW: Instant = Instant::ZERO;
 
 /// A transport with two commands per part and three parts per round.
 fn transport(index: usize) -> Transport<M> {
-    let node = NodeInfo {
-        index,
-        nodes: 5,
-        is_root: index == 0,
-        epoch: 17,
-    };
     let limits = Limits::new(|limit| match limit {
         Limit::PartBytes => 1500,
         Limit::TransferBytes => 5000,
         _ => limit.default_value(),
     });
-    Transport::new(node, limits)
+    Transport::new(node_info(index, 5, 17), limits)
 }
 
 /// A message with `commands` commands of about a kilobyte each.
 fn long_letter(commands: u64) -> Letter<M> {
-    Letter::<M>::Log(Message {
-        incarnation: 0,
-        peer: 0,
-        term: 0,
-        commit: 0,
-        is_everywhere: false,
-        body: Body::Ack {
-            end: 0,
-            commands: long_commands(commands, 800),
-        },
-    })
+    let commands = long_commands(commands, 800);
+    Letter::<M>::Log(Message::new(0, 0, Body::Ack { end: 0, commands }))
 }
 
 /// Delivers packets and returns the letters received.
@@ -148,19 +133,9 @@ fn timer_retransmits_only_the_end_marker() {
 
 /// An append with six entries, which takes three parts.
 fn long_append() -> Letter<M> {
-    let Letter::<M>::Log(mut message) = long_letter(0) else {
-        unreachable!("long_letter should return a log message");
-    };
-    message.body = Body::Append(LogPart {
-        snapshot: None,
-        start: 0,
-        entries: long_commands(6, 800)
-            .into_iter()
-            .map(Entry::Command)
-            .collect(),
-        configuration: None,
-    });
-    Letter::<M>::Log(message)
+    let entries = long_commands(6, 800).into_iter().map(Entry::Command);
+    let part = LogPart::new(0, entries.collect());
+    Letter::<M>::Log(Message::new(0, 0, Body::Append(part)))
 }
 
 /// A leader that can send but not receive repeats its end marker for ever.

@@ -1,8 +1,9 @@
 //! Tests for a voter inside a node: how it starts, and what it accepts.
 
 use super::*;
-use crate::consensus::{Entry, LogPart, Message};
+use crate::consensus::{Body, Entry, LogPart, Message};
 use crate::json::Json;
+use crate::ordered::test_cluster::node_info;
 
 type TestVoter = Voter<i64, i64>;
 type TestRecord = Record<i64, i64>;
@@ -12,17 +13,17 @@ fn ms(millis: u64) -> Instant {
     Instant::from_millis(millis)
 }
 
+/// Starts node `index` of `nodes` from its journal; `None` if it does not vote.
+fn start(index: usize, nodes: usize, epoch: u64, records: Vec<TestRecord>) -> Option<TestVoter> {
+    let node = node_info(index, nodes, epoch);
+    Voter::new(node, Limits::default(), Past::Journal(records), true)
+}
+
 /// Voter `index` in a cluster of three. Every cluster has the ID 1, which thus tells no two apart.
 fn voter(index: usize, epoch: u64, records: Vec<TestRecord>) -> TestVoter {
-    let node = NodeInfo {
-        index,
-        nodes: 3,
-        is_root: index == 0,
-        epoch,
-    };
     let has_commit = |record: &TestRecord| matches!(record, Record::Commit(1..));
     let has_id = records.iter().any(has_commit);
-    let mut voter = Voter::new(node, Limits::default(), Past::Journal(records), true).unwrap();
+    let mut voter = start(index, 3, epoch, records).unwrap();
     voter.set_founding(Founding::Proposing(1));
     if has_id {
         tell_id(&mut voter);
@@ -35,9 +36,23 @@ fn tell_id(voter: &mut TestVoter) {
     voter.set_founding(Founding::Founded(1));
 }
 
+/// Starts three voters from their journals.
+fn start_all(epoch: u64, journals: Vec<Vec<TestRecord>>) -> Vec<TestVoter> {
+    let start = |(index, journal)| voter(index, epoch, journal);
+    journals.into_iter().enumerate().map(start).collect()
+}
+
 /// Three voters in a new cluster.
 fn voters() -> Vec<TestVoter> {
-    (0..3).map(|index| voter(index, 10, Vec::new())).collect()
+    start_all(10, vec![Vec::new(); 3])
+}
+
+/// A new cluster and its journals, `millis` after voter `at` got the first `command`.
+fn after_command(at: usize, command: i64, millis: u64) -> (Vec<TestVoter>, Vec<Vec<TestRecord>>) {
+    let mut voters = voters();
+    voters[at].propose(ms(0), command);
+    let journals = run(&mut voters, 0..millis);
+    (voters, journals)
 }
 
 /// Advances the clock, delivering packets instantly. Returns each voter's records.
@@ -82,6 +97,19 @@ fn run_without(
     stored
 }
 
+/// A packet that follows the tree to voter 1.
+fn to_voter_1(from: usize, epoch: u64, number: u64, letter: Letter<i64, i64>) -> TestPacket {
+    Packet {
+        from,
+        to: 1,
+        epoch,
+        number,
+        checks_route: false,
+        detour: None,
+        letter,
+    }
+}
+
 fn pong(from: usize, sent_at: Instant) -> Pong {
     Pong {
         from,
@@ -103,9 +131,7 @@ fn committed(voter: &mut TestVoter) -> Vec<i64> {
 
 #[test]
 fn new_voters_start_once_all_have_replied() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    run(&mut voters, 0..1);
+    let (mut voters, _) = after_command(0, 7, 1);
     assert_eq!(committed(&mut voters[0]), [7]);
 }
 
@@ -124,8 +150,7 @@ fn new_voters_wait_for_an_absent_one() {
 
 /// Three founders, whose first leader's founding entry has reached nobody.
 fn founders(epoch: u64) -> (Vec<TestVoter>, Vec<TestPacket>) {
-    let start = |index| voter(index, epoch, Vec::new());
-    let mut voters: Vec<TestVoter> = (0..3).map(start).collect();
+    let mut voters = start_all(epoch, vec![Vec::new(); 3]);
     let mut appends = Vec::new();
     for from in [0, 1, 2].repeat(3) {
         for packet in voters[from].end_turn(ms(0)).1 {
@@ -165,9 +190,8 @@ fn founders_ignore_a_late_entry_from_earlier_founders() {
 
 #[test]
 fn report_about_an_outdated_log_does_not_discard_the_journal() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    let old = run(&mut voters, 0..2000).swap_remove(2);
+    let (mut voters, mut records) = after_command(0, 7, 2000);
+    let old = records.swap_remove(2);
     voters[0].propose(ms(2000), 8);
     let current = [old.clone(), run(&mut voters, 2000..4000).swap_remove(2)].concat();
     let (_, hellos) = voter(2, 20, old.clone()).end_turn(ms(4000));
@@ -188,9 +212,7 @@ fn report_about_an_outdated_log_does_not_discard_the_journal() {
 
 #[test]
 fn restored_voter_replays_its_commands_and_resumes_at_once() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    let mut records = run(&mut voters, 0..2000);
+    let (mut voters, mut records) = after_command(0, 7, 2000);
     voters[0] = voter(0, 20, records.swap_remove(0));
     assert_eq!(committed(&mut voters[0]), [7]);
     voters[0].propose(ms(2000), 8);
@@ -201,23 +223,15 @@ fn restored_voter_replays_its_commands_and_resumes_at_once() {
 
 #[test]
 fn wiped_voter_gets_the_log_and_is_readmitted() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    run(&mut voters, 0..2000);
+    let (mut voters, _) = after_command(0, 7, 2000);
     voters[1] = voter(1, 20, Vec::new());
     voters[1].propose(ms(2000), 8);
     let stored = run(&mut voters, 2000..9000);
     assert_eq!(committed(&mut voters[1]), [7, 8]);
-    let incarnation = Record::Incarnation {
-        voter: 1,
-        incarnation: 20,
-    };
-    assert_eq!(stored[1][0], incarnation);
+    let (voter, incarnation) = (1, 20);
+    assert_eq!(stored[1][0], Record::Incarnation { voter, incarnation });
     assert!(stored[1].contains(&Record::MemoryLoss));
-    let admission = Entry::Admission {
-        voter: 1,
-        incarnation: 20,
-    };
+    let admission = Entry::Admission { voter, incarnation };
     let is_admission = |record: &TestRecord| match record {
         Record::Entries(entries) => entries.contains(&admission),
         _ => false,
@@ -232,9 +246,7 @@ fn wiped_voter_gets_the_log_and_is_readmitted() {
 /// The other voters have their journals, but have forgotten voter 0's processes.
 #[test]
 fn voter_restarted_in_an_idle_cluster_gets_the_log() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    run(&mut voters, 0..1000);
+    let (mut voters, _) = after_command(0, 7, 1000);
     for restarted in [2, 0, 1] {
         voters[restarted] = voter(restarted, 20, Vec::new());
         tell_id(&mut voters[restarted]);
@@ -248,9 +260,7 @@ fn voter_restarted_in_an_idle_cluster_gets_the_log() {
 /// Voter 1's third epoch is lower than its second.
 #[test]
 fn voter_with_its_clock_set_back_gets_the_log_while_idle() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    run(&mut voters, 0..1000);
+    let (mut voters, _) = after_command(0, 7, 1000);
     for (start, epoch) in [(1000, 20), (3000, 15)] {
         voters[1] = voter(1, epoch, Vec::new());
         tell_id(&mut voters[1]);
@@ -266,13 +276,9 @@ fn voter_with_its_clock_set_back_gets_the_log_while_idle() {
 
 #[test]
 fn memory_loss_is_detected_when_all_voters_restart() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    let records = run(&mut voters, 0..2000);
-    for (index, records) in records.into_iter().enumerate() {
-        let records = if index == 0 { Vec::new() } else { records };
-        voters[index] = voter(index, 20, records);
-    }
+    let (_, mut journals) = after_command(0, 7, 2000);
+    journals[0].clear();
+    let mut voters = start_all(20, journals);
     voters[1].propose(ms(2000), 8);
     voters[0].propose(ms(2000), 9);
     run(&mut voters, 2000..9000);
@@ -286,13 +292,9 @@ fn memory_loss_is_detected_when_all_voters_restart() {
 /// The others' replies arrive only after voter 0 has started to lead.
 #[test]
 fn memory_loss_is_detected_before_restarted_voters_accept_messages() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    let records = run(&mut voters, 0..2000);
-    for (index, records) in records.into_iter().enumerate() {
-        let records = if index == 0 { Vec::new() } else { records };
-        voters[index] = voter(index, 20, records);
-    }
+    let (_, mut journals) = after_command(0, 7, 2000);
+    journals[0].clear();
+    let mut voters = start_all(20, journals);
     voters[0].propose(ms(2000), 8);
     voters[0].end_turn(ms(2000));
     run(&mut voters, 3000..9000);
@@ -303,9 +305,7 @@ fn memory_loss_is_detected_before_restarted_voters_accept_messages() {
 
 #[test]
 fn entries_are_recorded_in_the_turn_that_acknowledges_them() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    run(&mut voters, 0..2000);
+    let (mut voters, _) = after_command(0, 7, 2000);
     voters[0].propose(ms(2000), 8);
     let (_, packets) = voters[0].end_turn(ms(2000));
     let to = packets[0].to;
@@ -324,23 +324,13 @@ fn entries_are_recorded_in_the_turn_that_acknowledges_them() {
 
 #[test]
 fn forwarded_commands_do_not_delay_the_next_term() {
-    let mut voters = voters();
-    voters[1].propose(ms(0), 7);
-    run(&mut voters, 0..2000);
+    let (mut voters, _) = after_command(1, 7, 2000);
     // Voter 0, the leader, is down. Another node keeps sending commands.
     let term = |voter: &TestVoter| replica(voter).durable().term;
     let before = term(&voters[1]);
     for number in 1..20 {
         let now = ms(2000 + number * 100);
-        let packet = Packet {
-            from: 2,
-            to: 1,
-            epoch: 10,
-            number: 1000 + number,
-            checks_route: false,
-            detour: None,
-            letter: Letter::Propose(number as i64),
-        };
+        let packet = to_voter_1(2, 10, 1000 + number, Letter::Propose(number as i64));
         voters[1].handle_packet(now, &packet);
         voters[1].end_turn(now);
         voters[1].handle_pong(now, pong(2, now));
@@ -352,9 +342,7 @@ fn forwarded_commands_do_not_delay_the_next_term() {
 #[test]
 fn voter_in_a_transfer_does_not_support_an_election() {
     for (is_busy, term) in [(true, 0), (false, 1)] {
-        let mut voters = voters();
-        voters[1].propose(ms(0), 7);
-        run(&mut voters, 0..2000);
+        let (mut voters, _) = after_command(1, 7, 2000);
         voters[1].propose(ms(2000), 8);
         for now in (2000..4000).step_by(100).map(ms) {
             voters[1].end_turn(now);
@@ -383,9 +371,7 @@ fn voter_without_its_memory_begins_a_term_only_if_everyone_replies() {
 
 #[test]
 fn idle_voters_have_no_timer() {
-    let mut voters = voters();
-    voters[2].propose(ms(0), 7);
-    run(&mut voters, 0..9000);
+    let (voters, _) = after_command(2, 7, 9000);
     assert!(voters.iter().all(|voter| voter.poll_timeout().is_none()));
 }
 
@@ -418,37 +404,15 @@ fn malformed_packets_are_rejected() {
 
 #[test]
 fn packets_naming_unknown_nodes_are_ignored() {
-    let mut voters = voters();
-    voters[0].propose(ms(0), 7);
-    run(&mut voters, 0..9000);
+    let (mut voters, _) = after_command(0, 7, 9000);
     let before = voters[1].records();
     let admission = Entry::Admission {
         voter: 8,
         incarnation: 1,
     };
-    let message = Message {
-        incarnation: 0,
-        peer: 0,
-        term: 0,
-        commit: 2,
-        is_everywhere: false,
-        body: crate::consensus::Body::Append(LogPart {
-            snapshot: None,
-            start: 1,
-            entries: vec![admission],
-            configuration: None,
-        }),
-    };
+    let message = Message::new(0, 2, Body::Append(LogPart::new(1, vec![admission])));
     for from in [0, 1, 8] {
-        let packet = Packet {
-            from,
-            to: 1,
-            epoch: 10,
-            number: 99,
-            checks_route: false,
-            detour: None,
-            letter: Letter::Log(message.clone()),
-        };
+        let packet = to_voter_1(from, 10, 99, Letter::Log(message.clone()));
         voters[1].handle_packet(ms(9000), &packet);
         voters[1].end_turn(ms(9000));
     }
@@ -457,16 +421,8 @@ fn packets_naming_unknown_nodes_are_ignored() {
 
 #[test]
 fn only_the_first_five_nodes_vote() {
-    let has_vote = |index| {
-        let node = NodeInfo {
-            index,
-            nodes: 7,
-            is_root: index == 0,
-            epoch: 1,
-        };
-        TestVoter::new(node, Limits::default(), Past::Journal(Vec::new()), true).is_some()
-    };
-    assert_eq!((0..7).filter(|index| has_vote(*index)).count(), 5);
+    let voters = (0..7).filter_map(|index| start(index, 7, 1, Vec::new()));
+    assert_eq!(voters.count(), 5);
 }
 
 /// A round trip takes longer than the minimum timeout.
@@ -511,22 +467,10 @@ fn wiped_voter_skips_past_its_last_known_incarnation() {
     voter.start(7);
     voter.end_turn(ms(0));
     let message = Message {
-        incarnation: 0,
         peer: 90,
-        term: 0,
-        commit: 0,
-        is_everywhere: false,
-        body: crate::consensus::Body::NewTerm,
+        ..Message::new(0, 0, Body::NewTerm)
     };
-    let packet = Packet {
-        from: 0,
-        to: 1,
-        epoch: 5,
-        number: 1,
-        checks_route: false,
-        detour: None,
-        letter: Letter::Log(message),
-    };
+    let packet = to_voter_1(0, 5, 1, Letter::Log(message));
     voter.handle_packet(ms(0), &packet);
     let (records, _) = voter.end_turn(ms(0));
     let incarnation = Record::Incarnation {
@@ -538,17 +482,18 @@ fn wiped_voter_skips_past_its_last_known_incarnation() {
 
 /// An active voter's replica.
 fn replica(voter: &TestVoter) -> &Replica<i64, i64> {
-    match &voter.stage {
-        Stage::Active(replica) => replica,
-        _ => panic!("the voter should have joined"),
-    }
+    voter.replica().expect("the voter should have joined")
+}
+
+/// The entries in an active voter's log.
+fn entries(voter: &TestVoter) -> Vec<&Entry<i64>> {
+    let log = &replica(voter).durable().log;
+    log.range(0, log.end()).collect()
 }
 
 /// Voters that have committed 7 and then 8, plus their journals from before and after 8.
 fn voters_with_copies() -> (Vec<TestVoter>, [Vec<Vec<TestRecord>>; 2]) {
-    let mut voters = voters();
-    voters[1].propose(ms(0), 7);
-    let copies = run(&mut voters, 0..2000);
+    let (mut voters, copies) = after_command(1, 7, 2000);
     voters[1].propose(ms(2000), 8);
     let later = run(&mut voters, 2000..4000);
     let journals = copies
@@ -582,7 +527,7 @@ fn leader_and_followers_detect_a_stale_journal() {
 fn stale_leader_does_not_reject_complete_journals() {
     let (_, [mut copies, mut journals]) = voters_with_copies();
     journals[0] = copies.swap_remove(0);
-    let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
+    let mut voters = start_all(20, journals);
     let (_, hellos) = voters[1].end_turn(ms(5000));
     voters[0].handle_packet(ms(5000), &hellos[0]);
     run(&mut voters, 5000..12_000);
@@ -615,10 +560,9 @@ fn commits_by_a_stale_majority_survive_the_last_voter_returning() {
     assert_eq!(committed(&mut voters[1]), [7, 9]);
     run(&mut voters, 9000..20_000);
     for voter in &voters {
-        let log = &replica(voter).durable().log;
-        let has_nine = |entry: &Entry<i64>| *entry == Entry::Command(9);
+        let log = entries(voter);
         assert!(
-            log.range(0, log.end()).any(has_nine),
+            log.contains(&&Entry::Command(9)),
             "every log should keep command 9, got {log:?}"
         );
     }
@@ -628,15 +572,7 @@ fn commits_by_a_stale_majority_survive_the_last_voter_returning() {
 /// term, and the other voter still has an entry from that term.
 #[test]
 fn two_voters_converge_after_one_commits_from_a_stale_journal() {
-    let pair = |index: usize, epoch: u64, records: Vec<TestRecord>| {
-        let node = NodeInfo {
-            index,
-            nodes: 2,
-            is_root: index == 0,
-            epoch,
-        };
-        Voter::new(node, Limits::default(), Past::Journal(records), true).unwrap()
-    };
+    let pair = |index, epoch, records| start(index, 2, epoch, records).unwrap();
     let second = 1_000_000;
     let mut voters: Vec<TestVoter> = (0..2).map(|index| pair(index, 10, Vec::new())).collect();
     voters[0].propose(ms(0), 7);
@@ -651,15 +587,8 @@ fn two_voters_converge_after_one_commits_from_a_stale_journal() {
     voters[0].propose(ms(9000), 9);
     run_without(Some(1), &mut voters, 9000..15_000);
     run(&mut voters, 15_000..25_000);
-    let logs: Vec<_> = voters
-        .iter()
-        .map(|voter| {
-            let log = &replica(voter).durable().log;
-            log.range(0, log.end()).cloned().collect::<Vec<_>>()
-        })
-        .collect();
-    assert_eq!(logs[0], logs[1]);
-    assert!(logs[0].contains(&Entry::Command(9)));
+    assert_eq!(entries(&voters[0]), entries(&voters[1]));
+    assert!(entries(&voters[0]).contains(&&Entry::Command(9)));
 }
 
 /// Such a log has no ID, so only its commit index shows that the cluster exists.
@@ -682,17 +611,10 @@ fn leader_detects_a_copy_from_before_the_cluster_was_wiped() {
     let mut later: Vec<TestRecord> = copies[2].clone();
     later.push(Record::Log {
         term: 3,
-        part: LogPart {
-            snapshot: None,
-            start: 2,
-            entries: Vec::new(),
-            configuration: None,
-        },
+        part: LogPart::new(2, Vec::new()),
     });
     for copy in [copies[2].clone(), journals[2].clone(), uncommitted, later] {
-        let mut voters = voters();
-        voters[0].propose(ms(0), 9);
-        run(&mut voters, 0..2000);
+        let (mut voters, _) = after_command(0, 9, 2000);
         voters[2] = voter(2, 20, copy);
         run(&mut voters, 2000..9000);
         assert_eq!(committed(&mut voters[2]), [9]);
@@ -704,15 +626,9 @@ fn leader_detects_a_copy_from_before_the_cluster_was_wiped() {
 fn stale_candidate_does_not_lead_its_term_twice() {
     let first_log = Replica::<i64, i64>::new(3, 0, 0).durable().records();
     let in_term_1 = |more: &[TestRecord]| [&first_log, &[Record::Term(1)][..], more].concat();
-    let part = LogPart {
-        snapshot: None,
-        start: 0,
-        entries: vec![Entry::Command(7)],
-        configuration: None,
-    };
+    let part = LogPart::new(0, vec![Entry::Command(7)]);
     let journals = [&[Record::Log { term: 1, part }][..], &[], &[]].map(in_term_1);
-    let restart = |(index, journal)| voter(index, 4_000_000, journal);
-    let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(restart).collect();
+    let mut voters = start_all(4_000_000, journals.into());
     voters[1].propose(ms(4000), 9);
     run_without(Some(0), &mut voters, 4000..9000);
     assert_eq!(committed(&mut voters[1]), [9]);
@@ -752,7 +668,7 @@ fn restarted_voter_waits_for_a_majority() {
 #[test]
 fn voters_recover_from_a_simultaneous_restart() {
     let (_, [_, journals]) = voters_with_copies();
-    let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
+    let mut voters = start_all(20, journals);
     voters[2].propose(ms(5000), 9);
     run(&mut voters, 5000..12_000);
     for voter in &mut voters {
@@ -765,7 +681,7 @@ fn voters_recover_from_a_simultaneous_restart() {
 fn wiped_voter_learns_of_its_memory_loss_from_restarted_voters() {
     let (_, [_, mut journals]) = voters_with_copies();
     journals[1].clear();
-    let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
+    let mut voters = start_all(20, journals);
     run(&mut voters, 5000..12_000);
     assert_eq!(replica(&voters[1]).incarnation(), 20);
     assert_eq!(committed(&mut voters[1]), [7, 8]);
