@@ -29,6 +29,11 @@ impl MemoryDisk {
             ..MemoryDisk::default()
         }
     }
+
+    /// The same disk, with `room` bytes free for a second file.
+    pub fn with_room(self, room: usize) -> MemoryDisk {
+        MemoryDisk { room, ..self }
+    }
 }
 
 impl Disk for MemoryDisk {

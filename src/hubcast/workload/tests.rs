@@ -5,6 +5,7 @@ use super::json_set::{JsonBroadcast, JsonGSet, Value};
 use super::log::Log;
 use super::txn::Txn;
 use super::*;
+use crate::ordered::test_cluster::node_info;
 
 pub use crate::test_random::Random;
 
@@ -36,13 +37,7 @@ pub fn write_item(item: &impl Item) -> String {
 fn generate_items<W: Workload>(requests: &[&str], random: &mut Random) -> Vec<W::Item> {
     let mut nodes: Vec<W> = (0..3).map(|_| W::default()).collect();
     for (index, node) in nodes.iter_mut().enumerate() {
-        let info = NodeInfo {
-            index,
-            nodes: 3,
-            is_root: index == 0,
-            epoch: 1,
-        };
-        node.begin(info, Instant::ZERO);
+        node.begin(node_info(index, 3, 1), Instant::ZERO);
     }
     let mut items = Vec::new();
     let mut replies = Vec::new();
@@ -96,22 +91,21 @@ fn check_merging<W: Workload>(requests: &[&str]) {
         assert!(items.len() >= 5, "seed {seed}: expected at least 5 items");
         let expected = describe(&merge_all::<W>(&items));
 
-        // Commutative: the order does not matter.
         let shuffled = random.shuffle(&items);
-        let state = merge_all::<W>(&shuffled);
-        assert_eq!(
-            describe(&state),
-            expected,
-            "seed {seed}: the order of items should not matter: {shuffled:?}"
-        );
+        let assert_complete = |state: &W, law: &str| {
+            assert_eq!(
+                describe(state),
+                expected,
+                "seed {seed}: {law}: {shuffled:?}"
+            );
+        };
+
+        // Commutative: the order does not matter.
+        assert_complete(&merge_all(&shuffled), "the order should not matter");
 
         // Idempotent: repeated items do not change the state, and `merge` returns false.
         let mut state = merge_all::<W>(shuffled.iter().chain(&items));
-        assert_eq!(
-            describe(&state),
-            expected,
-            "seed {seed}: repeated items should change nothing: {shuffled:?}"
-        );
+        assert_complete(&state, "repeated items should change nothing");
         for item in &items {
             assert!(
                 !state.merge(item),
@@ -127,11 +121,7 @@ fn check_merging<W: Workload>(requests: &[&str]) {
             left.merge(&item);
         }
         if items[0].route() != Route::Journal {
-            assert_eq!(
-                describe(&left),
-                expected,
-                "seed {seed}: anti-entropy should complete the state"
-            );
+            assert_complete(&left, "anti-entropy should complete the state");
         }
 
         // A snapshot restores the same state.
@@ -139,11 +129,7 @@ fn check_merging<W: Workload>(requests: &[&str]) {
         for piece in merge_all::<W>(&items).pieces() {
             restored.restore(&piece);
         }
-        assert_eq!(
-            describe(&restored),
-            expected,
-            "seed {seed}: a snapshot should restore the state"
-        );
+        assert_complete(&restored, "a snapshot should restore the state");
     }
 }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::clusters::{await_reply, start};
+use super::clusters::{await_reply, read_key, start};
 use super::network::{Network, ms};
 use crate::consensus::MAX_VOTERS;
 use crate::event::{Event, Level};
@@ -226,13 +226,7 @@ impl Deployment {
                 continue;
             }
 
-            let fields = match self.network.config.workload {
-                Name::Kafka => format!(r#""type":"poll","offsets":{{"{key}":0}}"#),
-                Name::LinKv => format!(r#""type":"read","key":{key}"#),
-                _ => format!(r#""type":"txn","txn":[["r",{key},null]]"#),
-            };
-            let number = self.network.request(node, &fields);
-            let is_present = await_reply(&mut self.network, number).contains(VALUE);
+            let is_present = read_key(&mut self.network, node, key).contains(VALUE);
             match (is_present, self.abandoned.contains(&key)) {
                 (false, false) => return Err(Failure::LostWrite),
                 (true, true) => return Err(Failure::RevivedWrite),

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use super::JsonBroadcast;
-use super::network::{Network, config, ms};
-use crate::config::Config;
+use super::network::{Network, config, ms, with_hubs};
 use crate::item::Name;
 use crate::limits::{Limit, Limits};
 use crate::link::Link;
@@ -195,10 +194,7 @@ fn slow_links_carry_a_large_value_about_once_under_load() {
     // With two hubs, the leaves of the second search for bridges.
     let cases = [(1, 0, false), (1, 5, false), (1, 5, true), (2, 2, false)];
     for (hubs, origin, is_shared) in cases {
-        let config = Config {
-            hubs: Some(hubs),
-            ..config(Name::Broadcast)
-        };
+        let config = with_hubs(Name::Broadcast, Some(hubs));
         let mut network = Network::with_config(config, Limits::default(), NODES, ms(5));
         network.bandwidth = Some(100_000);
         network.is_shared = is_shared;
@@ -227,10 +223,7 @@ fn slow_links_carry_a_large_value_about_once_under_load() {
 #[test]
 fn idle_leaves_do_not_send_a_large_value_across_their_bridges() {
     const BYTES: usize = LARGE / 2;
-    let config = Config {
-        hubs: Some(2),
-        ..config(Name::Broadcast)
-    };
+    let config = with_hubs(Name::Broadcast, Some(2));
     let mut network = Network::with_config(config, Limits::default(), 12, ms(13));
     network.bandwidth = Some(100_000);
 

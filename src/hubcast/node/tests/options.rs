@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::network::{Network, config, ms};
+use super::network::{Network, config, ms, with_hubs};
 use super::{line, take_error};
 use crate::config::Config;
 use crate::event::Event;
@@ -12,13 +12,6 @@ use crate::test_text::Text;
 
 /// Long enough for retransmissions and a failover.
 const SETTLE: Duration = ms(8000);
-
-fn with_hubs(workload: Name, hubs: Option<usize>) -> Config {
-    Config {
-        hubs,
-        ..config(workload)
-    }
-}
 
 fn start(config: Config, nodes: usize) -> Network {
     Network::with_config(config, Limits::default(), nodes, ms(5))

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use super::network::{Network, config, ms};
-use crate::config::Config;
+use super::network::{Network, config, ms, with_hubs};
+use crate::consensus::Record;
 use crate::item::Name;
 use crate::json::Json;
 use crate::limits::{Limit, Limits};
-use crate::node::Node;
 use crate::test_text::Text;
 use crate::workload::Workload;
 use crate::workload::lin_kv::LinKv;
@@ -24,38 +23,38 @@ fn warm_up(mut network: Network) -> Network {
 /// A warmed-up cluster with 10 ms latency and one limit lowered.
 fn with_limit(workload: Name, nodes: usize, lowered: Limit, value: usize) -> Network {
     let limits = Limits::with_one(lowered, value);
-    warm_up(Network::with_config(
-        config(workload),
-        limits,
-        nodes,
-        ms(10),
-    ))
+    let network = Network::with_config(config(workload), limits, nodes, ms(10));
+    warm_up(network)
 }
 
 fn slowest(times: &[Duration]) -> Duration {
     *times.iter().max().unwrap()
 }
 
-/// Gives the cluster six seconds to adapt, then asserts that writes on `nodes` are fast.
-fn assert_adapts(network: &mut Network, nodes: &[usize]) {
-    let times = network.time_writes(nodes, 120, ms(100));
-    let cuts = &network.cuts;
+#[track_caller]
+fn assert_faster(times: &[Duration], bound: Duration) {
     assert!(
-        slowest(&times[60..]) < ms(200),
-        "with the links {cuts:?} cut, the later writes should be fast, but took {times:?}"
+        slowest(times) < bound,
+        "these writes should take under {bound:?}, but took {times:?}"
     );
 }
 
+/// Gives the cluster six seconds to adapt, then asserts that writes on `nodes` are fast.
+fn assert_adapts(network: &mut Network, nodes: &[usize]) {
+    let times = network.time_writes(nodes, 120, ms(100));
+    println!("cuts: {:?}", network.cuts);
+    assert_faster(&times[60..], ms(200));
+}
+
 fn terms(network: &Network) -> Vec<u64> {
-    let term = |node: &dyn std::any::Any| {
-        let node: &Node<LinKv> = node.downcast_ref().unwrap();
-        node.workload().records().find_map(|record| match record {
-            crate::consensus::Record::Term(term) => Some(term),
+    let term = |node| {
+        let mut records = network.node::<LinKv>(node).workload().records();
+        records.find_map(|record| match record {
+            Record::Term(term) => Some(term),
             _ => None,
         })
     };
-    let nodes = network.nodes.iter();
-    nodes.filter_map(|node| term(node.as_any())).collect()
+    (0..network.nodes.len()).filter_map(term).collect()
 }
 
 #[test]
@@ -135,18 +134,11 @@ fn elections_settle_on_a_network_with_seconds_of_latency() {
 #[test]
 fn leaf_makes_progress_while_its_hub_cannot_reach_the_root() {
     for workload in [Name::LinKv, Name::Kafka] {
-        let config = Config {
-            workload,
-            hubs: Some(6),
-            ..Config::default()
-        };
+        let config = with_hubs(workload, Some(6));
         let mut network = warm_up(Network::with_config(config, Limits::default(), 12, ms(5)));
         network.cut(&[0], &[5]);
         let times = network.time_writes(&[11], 20, ms(500));
-        assert!(
-            slowest(&times[10..]) < ms(500),
-            "the later writes should take under 500 ms, got {times:?}"
-        );
+        assert_faster(&times[10..], ms(500));
     }
 }
 
@@ -156,10 +148,8 @@ fn non_voter_routes_through_its_only_reachable_voter() {
         let mut network = warm_up(Network::new(workload, 6, ms(5)));
         network.cut(&[5], &[0, 1, 2, 4]);
         let times = network.time_writes(&[5], 60, ms(250));
-        assert!(
-            slowest(&times[40..]) < ms(1000),
-            "{workload:?}: the later writes should take under 1 s, got {times:?}"
-        );
+        println!("{workload:?}");
+        assert_faster(&times[40..], ms(1000));
     }
 }
 
@@ -168,10 +158,7 @@ fn reordering_does_not_stall_a_non_voters_writes() {
     let mut network = warm_up(Network::new(Name::LinKv, 7, ms(0)));
     network.jitter = [19, 2, 11, 0, 17, 5, 8].map(ms).into();
     let times = network.time_writes(&[6], 200, ms(5));
-    assert!(
-        slowest(&times) < ms(200),
-        "every write should take under 200 ms, got {times:?}"
-    );
+    assert_faster(&times, ms(200));
 }
 
 #[test]
@@ -197,7 +184,7 @@ fn a_slow_first_round_trip_does_not_time_out_the_first_write() {
     for workload in [Name::Kafka, Name::TxnListAppend, Name::LinKv] {
         for (latency, delay) in [(10, 4000), (100, 2300), (100, 4000)] {
             // The nodes greet each other after a second. Only the replies are delayed.
-            let mut network = Network::with_journals(workload, 1, &[&[], &[]]);
+            let mut network = Network::with_journals(workload, 1, &[b""; 2]);
             network.latency = ms(latency);
             network.run(ms(1001));
             network.latency += ms(delay);
@@ -241,7 +228,7 @@ fn send_to_log(present: usize) -> String {
     (present..3).for_each(|node| network.isolate(node));
     let number = network.write(0, 0, 1);
     network.run(ms(4999));
-    network.reply(number).unwrap().body.to_string()
+    network.reply_text(number)
 }
 
 #[test]
@@ -315,10 +302,8 @@ fn returning_voter_gets_the_state_once_while_others_serve() {
         let times = network.time_writes(&[1, 3, 4], 100, ms(100));
         // Packets go through a returning hub until a retry finds the direct route.
         let bound = ms(if voter == 0 { 750 } else { 500 });
-        assert!(
-            slowest(&times) < bound,
-            "while n{voter} catches up, writes should take under {bound:?}, got {times:?}"
-        );
+        println!("n{voter} catches up");
+        assert_faster(&times, bound);
         network.run(ms(10_000));
         assert_eq!(network.nodes[voter].items(), 51);
         network.assert_received_less(&[voter], 1_200_000);
@@ -432,10 +417,7 @@ fn elections_skip_a_voter_that_is_far_behind() {
     network.bandwidth = Some(100_000);
     network.isolate(0);
     let times = network.time_writes(&[2, 3, 4], 50, ms(100));
-    assert!(
-        slowest(&times[25..]) < ms(500),
-        "the later writes should take under 500 ms, got {times:?}"
-    );
+    assert_faster(&times[25..], ms(500));
 }
 
 #[test]
@@ -496,10 +478,7 @@ fn commands_are_not_retried_while_entries_are_arriving() {
 #[test]
 fn changing_one_register_does_not_resend_the_rest() {
     let mut network = Network::new(Name::Txn, 1, ms(0));
-    let registers = |network: &Network| {
-        let node: &Node<Txn> = network.nodes[0].as_any().downcast_ref().unwrap();
-        node.workload().clone()
-    };
+    let registers = |network: &Network| network.node::<Txn>(0).workload().clone();
     network.write_all(0, 0..640, 1);
     let before = registers(&network).digest();
     assert_eq!(registers(&network).missing(&before), []);

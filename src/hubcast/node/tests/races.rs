@@ -1,7 +1,21 @@
 //! Messages that arrive at an awkward moment. Random runs hit these moments too rarely to rely on.
 
 use super::*;
-use crate::item::Name;
+
+/// The epoch of [`start_voter`]'s node.
+const EPOCH: u64 = 20;
+
+/// Starts n1, one of three `lin-kv` voters, without a journal.
+fn start_voter() -> Box<dyn AnyNode> {
+    let mut node = build_node(Config {
+        workload: Name::LinKv,
+        epoch: EPOCH,
+        ..Config::default()
+    });
+    let init = r#""type":"init","node_id":"n1","node_ids":["n0","n1","n2"]"#;
+    node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
+    node
+}
 
 /// While the hub counts as unreachable, the timer for probing other nodes stands still. A late ack
 /// without an `echo` revives the hub, but measures nothing, so that timer applies again.
@@ -32,15 +46,8 @@ fn a_late_ack_from_an_unmeasured_hub_leaves_no_timer_in_the_past() {
 /// Such a packet could bring the founding entry to a disk that has replaced a founder's.
 #[test]
 fn a_voter_without_a_cluster_id_drops_its_predecessors_packets() {
-    const EPOCH: u64 = 20;
-
     let replies_to_check = |peer: u64| {
-        let mut node = build_node(Config {
-            workload: Name::LinKv,
-            epoch: EPOCH,
-            ..Config::default()
-        });
-        let init = r#""type":"init","node_id":"n1","node_ids":["n0","n1","n2"]"#;
+        let mut node = start_voter();
         let ack = format!(r#""type":"ack","epoch":17,"peer":{EPOCH},"offset":0,"ack":0"#);
         let check = r#"{"from":0,"to":1,"epoch":17,"number":1,"hello":true,"log":[0,0,0]}"#;
         let delta = format!(
@@ -48,18 +55,15 @@ fn a_voter_without_a_cluster_id_drops_its_predecessors_packets() {
         );
 
         // The ack opens the link, so that a reply would not have to wait for a digest.
-        node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
         node.handle_line(ms(0), line("n0", "n1", &ack).as_bytes());
         node.handle_line(ms(0), line("n0", "n1", &delta).as_bytes());
 
-        let mut out = Vec::new();
+        let mut out = String::new();
         for millis in (0..500).step_by(10) {
             node.end_turn(ms(millis));
-            while node.poll_transmit(&mut out) {}
+            out += &take_text(&mut *node);
         }
-        String::from_utf8(out)
-            .unwrap()
-            .contains(r#""complete":true"#)
+        out.contains(r#""complete":true"#)
     };
 
     assert!(replies_to_check(EPOCH));
@@ -70,13 +74,7 @@ fn a_voter_without_a_cluster_id_drops_its_predecessors_packets() {
 /// A node without a journal rebuilds its workload at the very end of the turn.
 #[test]
 fn a_change_of_clusters_leaves_no_timer_in_the_past() {
-    let mut node = build_node(Config {
-        workload: Name::LinKv,
-        epoch: 20,
-        ..Config::default()
-    });
-    let init = r#""type":"init","node_id":"n1","node_ids":["n0","n1","n2"]"#;
-    node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
+    let mut node = start_voter();
 
     // The node adopts the first ID. The second starts a census, and wins it.
     for (millis, id) in [(10, 1), (20, 2), (30, 2)] {

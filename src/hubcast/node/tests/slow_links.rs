@@ -1,7 +1,7 @@
 //! Catching up on a lossless network with limited bandwidth.
 
+use super::JsonBroadcast;
 use super::network::{Network, ms};
-use super::{JsonBroadcast, Node};
 use crate::item::Name;
 use crate::json::Json;
 
@@ -155,9 +155,8 @@ fn high_latency_is_measured_despite_timeouts() {
     let mut network = Network::new(Name::Broadcast, 3, ms(1500));
     network.write(1, 0, 0);
     settle(&mut network, 1);
-    for node in &network.nodes {
-        let node = node.as_any().downcast_ref::<Node<JsonBroadcast>>();
-        let link = node.unwrap().links().next();
+    for node in 0..3 {
+        let link = network.node::<JsonBroadcast>(node).links().next();
         assert_eq!(link.unwrap().1.round_trip().smoothed(), ms(3000));
     }
 }

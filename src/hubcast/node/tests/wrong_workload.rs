@@ -1,7 +1,6 @@
 //! Sends each workload's requests to nodes running every other workload.
 
 use super::*;
-use crate::item::Name;
 
 /// Requests, each with the workloads that accept it.
 const REQUESTS: [(&str, &str); 17] = [
@@ -37,10 +36,8 @@ fn every_workload_replies_to_an_echo_before_init() {
         let echo = line("c0", "n3", r#""type":"echo","msg_id":1,"echo":7"#);
         node.handle_line(ms(0), echo.as_bytes());
 
-        let mut out = Vec::new();
-        while node.poll_transmit(&mut out) {}
         let ok = line("n3", "c0", r#""type":"echo_ok","in_reply_to":1,"echo":7"#);
-        assert_eq!(String::from_utf8(out).unwrap().trim_end(), ok);
+        assert_eq!(take_text(&mut *node).trim_end(), ok);
     }
 }
 
@@ -53,9 +50,7 @@ fn wrong_workload_error_suggests_the_right_option() {
             for body in [init, &format!(r#""msg_id":2,"type":{request}"#)] {
                 node.handle_line(ms(0), line("c0", "n0", body).as_bytes());
             }
-            let mut out = Vec::new();
-            while node.poll_transmit(&mut out) {}
-            let reply = String::from_utf8(out).unwrap();
+            let reply = take_text(&mut *node);
             if intended.split([',', ' ']).any(|name| name == own) {
                 reply.assert_lacks("--workload");
             } else {

@@ -3,6 +3,7 @@ use crate::item::buckets::MAX_BUCKETS;
 use crate::item::{Digest, Item};
 use crate::test_text::Text;
 use crate::time::Instant;
+use crate::workload::tests::{Random, read_item, write_item};
 
 /// Returns the reply to a request with these further fields.
 fn call(set: &mut JsonBroadcast, kind: &str, fields: &str) -> Result<String, Refusal> {
@@ -74,9 +75,7 @@ fn a_snapshot_tells_a_pair_from_a_run_of_integers() {
 
     let mut restored = JsonBroadcast::default();
     for piece in set.pieces() {
-        let mut text = Vec::new();
-        piece.write(&mut text);
-        restored.restore(&Item::read(&Json::parse(&text).unwrap()).unwrap());
+        restored.restore(&read_item(&write_item(&piece)));
     }
     call(&mut restored, "read", "")
         .unwrap()
@@ -119,4 +118,43 @@ fn a_neighbour_that_lacks_a_few_values_is_sent_few() {
 fn the_digest_stops_growing_at_its_limit() {
     let digest = strings(5000, 2000).digest().others.unwrap();
     assert_eq!(digest.hashes().len(), MAX_BUCKETS);
+}
+
+/// The integers that a `read` returns, sorted.
+fn read(set: &mut JsonBroadcast) -> Vec<i64> {
+    let reply = call(set, "read", "").unwrap();
+    let reply = Json::parse(reply.as_bytes()).unwrap();
+    let body = Message::read(&reply).unwrap().body;
+    assert_eq!(body.int("in_reply_to"), Ok(1));
+    let mut values = body.list("messages", "an integer", Json::as_int).unwrap();
+    values.sort_unstable();
+    values
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn reads_list_each_value_once_across_merges_and_restarts() {
+    let mut random = Random(0x2545_f491_4f6c_dd1d);
+    let mut state = JsonBroadcast::default();
+    for _ in 0..20_000 {
+        match random.below(100) {
+            0 => {
+                // A restart restores the state from its snapshot, or loses it.
+                let pieces: Vec<_> = state.pieces().collect();
+                state = JsonBroadcast::default();
+                pieces
+                    .iter()
+                    .filter(|_| random.below(20) > 0)
+                    .for_each(|piece| state.restore(piece));
+            }
+            1..20 => {
+                let expected: Vec<i64> =
+                    state.integers().ranges().flat_map(|(a, b)| a..=b).collect();
+                assert_eq!(read(&mut state), expected);
+            }
+            _ => {
+                state.merge(&Value::Int(random.below(3000) as i64 - 1000));
+            }
+        }
+    }
 }

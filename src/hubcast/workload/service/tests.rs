@@ -84,15 +84,20 @@ fn isolated_voter_does_not_serve_stale_reads() {
     assert_eq!(cluster.wait(3000), value(2));
 }
 
-/// Node 5 is a non-voter. Its command is executed, but the reply is dropped.
-#[test]
-fn retried_command_runs_once_and_gets_the_cached_reply() {
+/// A cluster that has executed a `cas` from node 5, a non-voter, but has dropped the reply.
+fn after_dropped_reply() -> LogCluster<LinKv> {
     let mut cluster = LogCluster::with_round_trip(6, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(5, CAS);
     cluster.deliver_all();
     cluster.away = vec![5];
     assert_eq!(cluster.wait(500), "");
+    cluster
+}
+
+#[test]
+fn retried_command_runs_once_and_gets_the_cached_reply() {
+    let mut cluster = after_dropped_reply();
     cluster.away.clear();
     assert_eq!(cluster.wait(1000), SWAPPED);
     assert_eq!(cluster.ask(5, READ), value(2));
@@ -100,12 +105,7 @@ fn retried_command_runs_once_and_gets_the_cached_reply() {
 
 #[test]
 fn another_voter_replies_if_the_first_one_dies() {
-    let mut cluster = LogCluster::with_round_trip(6, 1000);
-    cluster.ask(0, WRITE);
-    cluster.submit(5, CAS);
-    cluster.deliver_all();
-    cluster.away = vec![5];
-    cluster.wait(500);
+    let mut cluster = after_dropped_reply();
     cluster.away = vec![0];
     assert_eq!(cluster.wait(2000), SWAPPED);
 }

@@ -30,10 +30,7 @@ fn documented_limits() -> Vec<(&'static str, usize)> {
 
 /// The number after `words` in the error for this request.
 fn number_in_error(workload: Name, body: &str, words: &str) -> usize {
-    let mut cluster = start(workload, 1);
-    let number = cluster.request(0, body);
-    cluster.run(ms(1));
-    let reply = cluster.reply_text(number);
+    let reply = start(workload, 1).call(0, body, ms(1));
     assert!(
         reply.contains(r#""code":12"#),
         "expected error 12, got: {reply:.200}"

@@ -33,7 +33,7 @@ fn ids_generated_in_the_same_millisecond_are_unique() {
 
 #[test]
 fn ids_do_not_repeat_if_the_clock_and_the_journal_do() {
-    let with_journal = Network::with_journals(Name::UniqueIds, CLOCK, &[&[]]);
+    let with_journal = Network::with_journals(Name::UniqueIds, CLOCK, &[b""]);
     for mut cluster in [start_with_clock(Name::UniqueIds, 1), with_journal] {
         let copy = cluster.disks.first().map(|_| cluster.journal(0));
         let mut ids = BTreeSet::new();

@@ -51,7 +51,7 @@ fn check<W: Workload + 'static>(
 ) {
     println!("{workload:?}, seed {seed}");
     let mut random = Random(seed);
-    let mut cluster = Network::with_journals(workload, CLOCK, &[&[], &[], &[]]);
+    let mut cluster = Network::with_journals(workload, CLOCK, &[b""; 3]);
 
     let mut numbers = Vec::new();
     for _ in 0..20 {

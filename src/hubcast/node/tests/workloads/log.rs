@@ -57,11 +57,8 @@ fn a_send_to_a_cut_off_node_times_out_but_is_later_stored_once() {
     let mut cluster = start(Name::Kafka, 3);
     cluster.run(ms(2000));
     cluster.isolate(2);
-    let number = cluster.request(2, &send("5"));
-    cluster.run(ms(8000));
-    cluster
-        .reply_text(number)
-        .assert_contains(r#""type":"error""#);
+    let reply = cluster.call(2, &send("5"), ms(8000));
+    reply.assert_contains(r#""type":"error""#);
     cluster.cuts.clear();
     cluster.run(ms(6000));
     check_polls(&mut cluster, &["[[0,5]]"]);

@@ -6,6 +6,7 @@ use crate::ordered::StateMachine;
 use crate::workload::lin_kv::Registers;
 use crate::workload::list_append::Lists;
 use crate::workload::service::State;
+use crate::workload::tests::{read_item, write_item};
 use crate::workload::txn::Committed;
 
 /// Three spellings of one value. The last is the canonical one.
@@ -17,24 +18,12 @@ const SPELLINGS: [&str; 3] = [
 
 /// Sends a request, and waits for the reply's body.
 fn call(cluster: &mut Network, node: usize, fields: &str) -> String {
-    let number = cluster.request(node, fields);
-    cluster.run(ms(1500));
-    cluster.reply_text(number)
-}
-
-fn write(item: &impl Item) -> String {
-    let mut text = Vec::new();
-    item.write(&mut text);
-    String::from_utf8(text).unwrap()
-}
-
-fn read<I: Item>(text: &str) -> I {
-    I::read(&Json::parse(text.as_bytes()).unwrap()).unwrap()
+    cluster.call(node, fields, ms(1500))
 }
 
 /// An item after it has crossed a network that re-encodes messages.
 fn reencode<I: Item>(item: &I) -> I {
-    let text = write(item);
+    let text = write_item(item);
     I::read(&Json::parse(text.as_bytes()).unwrap().to_canonical()).unwrap()
 }
 
@@ -82,7 +71,7 @@ fn old_commands_keep_their_effect_behind_a_reencoding_network() {
         let number = numbers.next().unwrap();
         let command =
             format!(r#"{{"origin":[0,1,{number}],"first":{number},"command":{command}}}"#);
-        let reply = state.apply(&reencode(&read(&command))).unwrap();
+        let reply = state.apply(&reencode(&read_item(&command))).unwrap();
         state = reencode(&state);
         reply.text().to_owned()
     };
@@ -106,11 +95,11 @@ fn old_commands_keep_their_effect_behind_a_reencoding_network() {
 #[test]
 fn old_lists_and_registers_keep_their_spelling_on_the_network() {
     for key in ["1e3", "[1E3]", "1.50", r#"{"b":1,"a":2}"#] {
-        let writes: Committed = read(&format!("[1,0,1,[[{key},7]]]"));
+        let writes: Committed = read_item(&format!("[1,0,1,[[{key},7]]]"));
         assert_eq!(reencode(&writes), writes);
 
         let lists = format!(r#"{{"service":[[{key},[7]]],"applied":[],"replies":[]}}"#);
-        let lists: State<Lists> = read(&lists);
+        let lists: State<Lists> = read_item(&lists);
         assert_eq!(reencode(&lists), lists);
     }
 }

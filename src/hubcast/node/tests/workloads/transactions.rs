@@ -16,14 +16,12 @@ fn every_lin_kv_node_reads_an_acknowledged_write() {
     cluster.run(ms(1));
     for writer in [6, 0, 3] {
         let write = format!(r#""type":"write","key":"k{writer}","value":{value}"#);
-        let number = cluster.request(writer, &write);
-        cluster.run(ms(1500));
-        cluster.reply_text(number).assert_contains("write_ok");
+        let reply = cluster.call(writer, &write, ms(1500));
+        reply.assert_contains("write_ok");
         for reader in 0..7 {
-            let number = cluster.request(reader, &format!(r#""type":"read","key":"k{writer}""#));
-            cluster.run(ms(100));
-            let value = format!(r#""value":{value}"#);
-            cluster.reply_text(number).assert_contains(&value);
+            let read = format!(r#""type":"read","key":"k{writer}""#);
+            let reply = cluster.call(reader, &read, ms(100));
+            reply.assert_contains(&format!(r#""value":{value}"#));
         }
     }
 }
@@ -34,11 +32,11 @@ fn a_transaction_reads_all_previously_acknowledged_appends() {
     cluster.run(ms(1));
     let mut list = Vec::new();
     for node in 0..7 {
-        let number = cluster.request(node, &txn(&format!(r#"["append",1,{node}],["r",1,null]"#)));
-        cluster.run(ms(1500));
+        let append = txn(&format!(r#"["append",1,{node}],["r",1,null]"#));
+        let reply = cluster.call(node, &append, ms(1500));
         list.push(node.to_string());
         let read = format!(r#"["r",1,[{}]]"#, list.join(","));
-        cluster.reply_text(number).assert_contains(&read);
+        reply.assert_contains(&read);
     }
 }
 
