@@ -3,7 +3,7 @@
 //! A line that is not a message is only logged, because there is nobody to reply to. An invalid
 //! request also gets an error reply.
 
-use super::{Node, Running, State, init};
+use super::{Node, Running, State, init, wrong_workload};
 use crate::item::Effects;
 use crate::json::Json;
 use crate::message::{self, BYTE_ORDER_MARK, Message, Refusal};
@@ -99,7 +99,7 @@ impl<W: Workload> Node<W> {
             State::Running(node) => (&*node.id, &mut node.core),
         };
 
-        core.offer().add_workload_hint(message, &mut refusal);
+        wrong_workload::add_workload_hint(core.config.workload, message, &mut refusal);
         core.report_ignored(message, &refusal.text);
 
         let mut effects = Effects::<()>::new(now, name, &mut core.replies);
@@ -165,7 +165,7 @@ impl<W: Workload> Running<W> {
         kind: &str,
         message: &Message<'_>,
     ) -> Result<(), Refusal> {
-        self.core.offer().reject_keyed_read(message)?;
+        wrong_workload::reject_keyed_read(self.core.config.workload, message)?;
         self.reject_in_conflict()?;
 
         let mut effects = Effects::new(now, &self.id, &mut self.core.replies);

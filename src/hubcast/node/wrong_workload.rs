@@ -4,7 +4,6 @@
 //! is a common mistake. Several workloads share `read`, `add` and `txn`; their fields tell them
 //! apart. A request that the node's own workload accepts too, such as a plain `read`, goes unnoticed.
 
-use super::Core;
 use crate::item::Name;
 use crate::json::Json;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
@@ -18,67 +17,46 @@ use crate::workload::log::Log;
 use crate::workload::txn::Txn;
 use crate::workload::unique_ids::UniqueIds;
 
-/// What a node serves: its workload, and the request types of that workload.
-pub(super) struct Offer {
-    workload: Name,
-    requests: &'static [&'static str],
+/// Rejects a keyed `read` in a keyless workload, where it would otherwise succeed.
+pub(super) fn reject_keyed_read(own: Name, message: &Message<'_>) -> Result<(), Refusal> {
+    let is_keyed_read = message.kind() == Ok("read") && message.body.get("key").is_some();
+    if is_keyed_read && !intended_workloads(own, message).is_empty() {
+        return Err(Refusal {
+            code: ErrorCode::NotSupported,
+            text: "it cannot read a key".into(),
+        });
+    }
+    Ok(())
 }
 
-impl<W: Workload> Core<W> {
-    pub(super) fn offer(&self) -> Offer {
-        Offer {
-            workload: self.config.workload,
-            requests: W::REQUESTS,
-        }
-    }
+/// Suggests the right `--workload` for a rejected request, unless it is already in use.
+pub(super) fn add_workload_hint(own: Name, message: &Message<'_>, refusal: &mut Refusal) {
+    let names = match intended_workloads(own, message).as_slice() {
+        [] => return,
+        [only] => (*only).to_owned(),
+        [others @ .., last] => format!("{} or {last}", others.join(", ")),
+    };
+
+    let own = own.name();
+    let reason = &refusal.text;
+    refusal.text =
+        format!("this request needs --workload {names}, but the node runs {own}: {reason}");
 }
 
-impl Offer {
-    /// Rejects a keyed `read` in a keyless workload, where it would otherwise succeed.
-    pub(super) fn reject_keyed_read(&self, message: &Message<'_>) -> Result<(), Refusal> {
-        let is_keyed_read = message.kind() == Ok("read") && message.body.get("key").is_some();
-        if is_keyed_read && !self.intended_workloads(message).is_empty() {
-            return Err(Refusal {
-                code: ErrorCode::NotSupported,
-                text: "it cannot read a key".into(),
-            });
-        }
-        Ok(())
+/// The workloads a request might be meant for. Empty if they include this node's `own`.
+fn intended_workloads(own: Name, message: &Message<'_>) -> Vec<&'static str> {
+    let kind = message.kind().unwrap_or_default();
+    let accepts = |name| request_types(name).contains(&kind) && fits(name, kind, message.body);
+
+    if accepts(own) {
+        return Vec::new();
     }
 
-    /// Suggests the right `--workload` for a rejected request, unless it is already in use.
-    pub(super) fn add_workload_hint(&self, message: &Message<'_>, refusal: &mut Refusal) {
-        let names = match self.intended_workloads(message).as_slice() {
-            [] => return,
-            [only] => (*only).to_owned(),
-            [others @ .., last] => format!("{} or {last}", others.join(", ")),
-        };
-
-        let own = self.workload.name();
-        let reason = &refusal.text;
-        refusal.text =
-            format!("this request needs --workload {names}, but the node runs {own}: {reason}");
-    }
-
-    /// The workloads a request might be meant for. Empty if they include this node's.
-    fn intended_workloads(&self, message: &Message<'_>) -> Vec<&'static str> {
-        let own = self.workload;
-        let kind = message.kind().unwrap_or_default();
-        let accepts = |name| request_types(name).contains(&kind) && fits(name, kind, message.body);
-
-        // Give no hint if the request suits this node. Nor if the request types are not those of
-        // the configured workload: a library user has then supplied their own, and `--workload`
-        // would not help.
-        if accepts(own) || request_types(own) != self.requests {
-            return Vec::new();
-        }
-
-        Name::ALL
-            .into_iter()
-            .filter(|(_, name)| accepts(*name))
-            .map(|(text, _)| text)
-            .collect()
-    }
+    Name::ALL
+        .into_iter()
+        .filter(|(_, name)| accepts(*name))
+        .map(|(text, _)| text)
+        .collect()
 }
 
 fn request_types(workload: Name) -> &'static [&'static str] {
