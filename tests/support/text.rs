@@ -1,4 +1,5 @@
-//! Assertions about text, and ways to find its parts. A failure shows both the expected part and the whole text.
+//! Assertions about text, and ways to find its parts. A failure shows both the expected part and
+//! the whole text.
 
 #![allow(dead_code)] // No test file needs all of them.
 
