@@ -52,7 +52,7 @@ fn the_playground_is_accessible() {
     );
     close_session(page, session);
 
-    open_story(page, "tour", TOUR, "star");
+    open_story(page, "accessible-tour", TOUR, "star");
     page.eval("goTo(run.messages.find(each => each.fate === 'partition').sent + 10)");
     page.press("Tab");
     page.check(
