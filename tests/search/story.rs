@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
-use std::process::Command;
 
-use crate::processes::{root, run_command};
 use crate::random::Random;
 use crate::star_edit;
 
@@ -40,13 +38,9 @@ impl Node {
 
 /// Writes the source of [`Node::DeafStar`] into `dir`.
 pub fn write_deaf_star(dir: &Path) {
-    let mut copy = Command::new("cp");
-    copy.args(["-R", "src/star.rs", "src/star"]).arg(dir);
-    run_command(0, copy.current_dir(root()));
-
     let arm = r#""broadcast" => {"#;
     let deaf = r#""broadcast" if message::list([&body.value("message")?]) == "[1]" => {}"#;
-    star_edit::replace(dir, arm, &[deaf, arm].concat());
+    star_edit::copy(dir, &[(arm, &[deaf, arm].concat())]);
 }
 
 /// A story with `expect all`. It writes 1, 2, 4 and so on, so a set of writes is one integer, and
