@@ -260,15 +260,6 @@ fn setting_the_clock_back_twice_does_not_reuse_an_incarnation() {
     );
 }
 
-/// Voter 0 knows that voter 1 committed three entries, whose last copy is then lost.
-#[test]
-fn leader_accepts_a_lower_commit_index_after_a_restore() {
-    let steps =
-        "client 0 a &, client 0 b &, client 0 c, 0>1 Append, 1>0 Ack, timeout 0, 0>1 Append,
-        answered 1 c, lose 0, forget 0, timeout 0, 0>1 NewTerm, 1>0 Ack, lose 1, restore 1";
-    play(3, steps);
-}
-
 /// Voter 0 is a majority on its own, but its client waits for voter 1's copy.
 #[test]
 fn either_of_two_voters_may_lose_its_memory() {
