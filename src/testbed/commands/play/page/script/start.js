@@ -17,7 +17,7 @@ const loadSession = () => {
 const saveSession = () => {
   const texts = {initial: DATA.initial, text: story.text, typed: isEdited() ? editor.value : null};
   const history = {versions, interruptions, typedTexts: typedTexts()};
-  const saved = JSON.stringify({...texts, ...history, t, isPlaying, shownEvent});
+  const saved = JSON.stringify({...texts, ...history, t, isPlaying, shownEvent, replayEnd});
   try {
     sessionStorage.setItem('hubcast-play', saved);
   } catch {
@@ -45,6 +45,7 @@ const resumeSession = async () => {
   }
 
   ({interruptions} = saved);
+  replayEnd = saved.replayEnd ?? -Infinity;
   if (DATA.isLive) follow();
   else ({t, isPlaying, shownEvent} = saved);
 };
