@@ -168,7 +168,7 @@ mod tests {
         let mut run = files.parse();
         let at = Instant::from_millis;
         run.backlogs = vec![at(5020)..at(5120)];
-        run.stalls = vec![stall(None, 30, 5250)];
+        run.stalls = vec![stall(None, 5250, 30)];
 
         let held = |sent| {
             let [start, sent] = [5000, sent].map(|time| Mark {

@@ -173,7 +173,7 @@ mod tests {
         let files = files(RUN);
         let count = |node, end, ignored_since| {
             let mut run = files.parse();
-            run.stalls.push(stall(node, 400, end));
+            run.stalls.push(stall(node, end, 400));
             count_caused_by_stalls(&run, ROUND_TRIP, ignored_since)
         };
 
@@ -193,7 +193,7 @@ mod tests {
             let files = files(&format!("100 c0 n0 broadcast 5{copies}"));
 
             let mut run = files.parse();
-            run.stalls.push(stall(None, stall_ms, 100 + stall_ms));
+            run.stalls.push(stall(None, 100 + stall_ms, stall_ms));
             count_caused_by_stalls(&run, ROUND_TRIP, None)
         };
 
