@@ -162,8 +162,10 @@ fn a_starved_testbed_does_not_blame_the_node() {
 #[test]
 fn a_death_is_excused_only_if_the_machine_rejected_a_write() {
     let full_node = format!("exec {} \"$@\"", quote(env!("CARGO_BIN_EXE_hubcast")));
+    // Descriptor 3 keeps the node's stdout open until it dies, however long that takes.
+    let large_write = "exec head -c 9999999 /dev/zero 3>&1 >journal";
     for (script, cause) in [
-        ("exec head -c 9999999 /dev/zero >journal", Some("ulimit -f")),
+        (large_write, Some("ulimit -f")),
         ("head -c 9999999 /dev/zero >journal", Some("ulimit -f")),
         (&full_node, Some("file/data: Not a directory")),
         ("echo No space left on device >&2; exit 1", None),
