@@ -292,7 +292,7 @@ const longestFlight = flights.reduce(
   LOST_SHOWN,
 );
 
-// Returns the flights that may be under way between these times.
+// Returns the flights that may overlap this period.
 const flightsAround = (begin, end) =>
   flights.slice(upperBound(flightStarts, begin - longestFlight - 1), upperBound(flightStarts, end));
 

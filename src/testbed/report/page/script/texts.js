@@ -46,7 +46,7 @@ const capitalizeUnlessName = text => {
   return isName ? text : capitalize(text);
 };
 
-// Returns the flights under way. If an item is picked, these are the messages with it.
+// Returns the messages in flight. If an item is picked, returns only those that carry it.
 const flightsUnderWay = () =>
   flightsAround(state.t, state.t)
     .filter(flight => flightEnd(flight) > state.t)
