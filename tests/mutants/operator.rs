@@ -53,9 +53,9 @@ pub const OPERATOR: &[Patch] = &[
     },
     Patch {
         name: "the leader ignores commands from a distant voter",
-        file: "src/hubcast/consensus/mod.rs",
-        right: "may_repeat_commands: true,",
-        wrong: "may_repeat_commands: false,",
+        file: "src/hubcast/consensus/replication.rs",
+        right: "if self.is_log_full() {",
+        wrong: "if commit < self.durable.log.first() || self.is_log_full() {",
     },
     Patch {
         name: "a kafka voter is admitted without its messages",
@@ -66,8 +66,8 @@ pub const OPERATOR: &[Patch] = &[
     Patch {
         name: "the leader admits a voter that has not asked",
         file: "src/hubcast/consensus/mod.rs",
-        right: "admissions: Admissions::OnRequest([0; MAX_VOTERS]),",
-        wrong: "admissions: Admissions::AtOnce,",
+        right: "is_allowed && !self.durable.is_admitted(voter)",
+        wrong: "!self.durable.is_admitted(voter)",
     },
     Patch {
         name: "lost messages leave a gap forever",

@@ -184,21 +184,16 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     ///
     /// When the voter sent them, its commit index was `commit` and they were still pending, so only
     /// later entries need searching. If some of those have been compacted, the search could miss a
-    /// duplicate. What happens then depends on `may_repeat_commands`:
+    /// duplicate, which the state machine then skips. Dropping the commands instead could starve a
+    /// slow voter: if two compactions happen in each round trip, its index is always too old.
     ///
-    /// - If it is false, the commands are dropped, and the voter retries with a higher commit
-    ///   index. A slow voter can starve: the log keeps entries for two compactions, so if two
-    ///   happen in each round trip, the index is always too old on arrival.
-    /// - If it is true, as in a node, they are appended. The state machine skips duplicates.
-    ///
-    /// A full log drops the commands too.
+    /// A full log drops the commands.
     fn append_commands(&mut self, commands: Vec<C>, commit: u64) {
-        let log = &self.durable.log;
-        let risks_duplicate = commit < log.first() && !self.may_repeat_commands;
-        if risks_duplicate || self.is_log_full() {
+        if self.is_log_full() {
             return;
         }
 
+        let log = &self.durable.log;
         let mut entries: Vec<Entry<C>> = Vec::new();
         for command in commands {
             let entry = Entry::Command(command);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::quorum::Tally;
 use super::super::{Entry, Founding, LogPart, Record, Replica};
-use super::node::{AdmissionRequest, Command, Envelope, Mode, Node, State};
+use super::node::{AdmissionRequest, Command, Envelope, Node, State};
 pub use crate::hubcast::model_checker::Violation;
 
 /// An input to a voter.
@@ -49,7 +49,6 @@ pub enum Input {
 /// All voters, and the results that their clients have seen.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ReplicaGroup {
-    pub mode: Mode,
     pub nodes: Vec<Node>,
     /// The nodes that have been removed from the list. They keep their disks.
     removed: Vec<Node>,
@@ -76,11 +75,10 @@ pub fn is_majority(voters: usize, members: impl Iterator<Item = usize>) -> bool 
 }
 
 impl ReplicaGroup {
-    pub fn new(mode: Mode, voters: usize) -> ReplicaGroup {
+    pub fn new(voters: usize) -> ReplicaGroup {
         let replicas = (0..voters).map(|own| Replica::new(voters, own, 0));
         ReplicaGroup {
-            mode,
-            nodes: replicas.map(|replica| Node::new(mode, replica)).collect(),
+            nodes: replicas.map(Node::new).collect(),
             ..ReplicaGroup::default()
         }
     }
@@ -130,14 +128,12 @@ impl ReplicaGroup {
             self.incarnations.insert((voter, incarnation));
         }
 
-        // Note what a node's replica may do from now on.
-        if self.mode == Mode::Node {
-            let incarnation = node.replica.incarnation();
-            if incarnation > 0 && node.is_ready_for_admission() {
-                self.caught_up.insert((voter, incarnation));
-            }
-            self.compacted = self.compacted.max(node.replica.durable().log.first());
+        // Note what the replica may do from now on.
+        let incarnation = node.replica.incarnation();
+        if incarnation > 0 && node.is_ready_for_admission() {
+            self.caught_up.insert((voter, incarnation));
         }
+        self.compacted = self.compacted.max(node.replica.durable().log.first());
 
         self.check(voter)?;
         Ok(sent)
@@ -213,7 +209,7 @@ impl ReplicaGroup {
             if nodes[0].replica.founding() != Founding::Never {
                 replica.set_founding(Founding::Proposing(own as u64 + 1));
             }
-            nodes.push(Node::new(self.mode, replica));
+            nodes.push(Node::new(replica));
         }
         self.removed = nodes.split_off(voters);
 
@@ -299,7 +295,7 @@ impl ReplicaGroup {
     }
 
     /// Checks that each command takes effect once, at its first index. It may get a second index
-    /// only in a node, and only once the first has been compacted.
+    /// only once the first has been compacted.
     fn check_duplicates(&self, voter: usize, log: &[(u64, Command)]) -> Result<(), Violation> {
         let state = &self.nodes[voter].state;
         let mut last_indices = BTreeMap::new();
@@ -325,10 +321,6 @@ impl ReplicaGroup {
 
     /// Checks that a node's log admits only incarnations that have caught up.
     fn check_admissions(&self, holder: usize) -> Result<(), Violation> {
-        if self.mode == Mode::Public {
-            return Ok(());
-        }
-
         let log = &self.nodes[holder].replica.durable().log;
         for entry in log.range(log.first(), log.end()) {
             if let Entry::Admission { voter, incarnation } = *entry

@@ -8,8 +8,8 @@
 //! must also converge, with everything committed everywhere and no voter waiting. That check drops
 //! the messages in flight, since delivering one is a separate step.
 //!
-//! The replicas are configured as in a node, so the caller's decisions are steps too: when it has
-//! caught up, when its request for admission arrives, and whether a timeout retransmits commands.
+//! The caller's decisions are steps too: when it has caught up, when its request for admission
+//! arrives, and whether a timeout retransmits commands.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::Replica;
 use super::cluster::{Input, ReplicaGroup, Violation};
-use super::node::{AdmissionRequest, Envelope, Mode, Node};
+use super::node::{AdmissionRequest, Envelope, Node};
 use super::world::World;
 use crate::hubcast::model_checker::{Model, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
@@ -290,8 +290,8 @@ struct Situation {
 }
 
 impl Situation {
-    fn initial(&self, mode: Mode) -> State {
-        let world = World::after(mode, 3, self.steps);
+    fn initial(&self) -> State {
+        let world = World::after(3, self.steps);
         let messages = world.messages().cloned().map(Arc::new);
         State {
             in_flight: messages
@@ -309,7 +309,6 @@ type Goal = fn(&[Node]) -> bool;
 
 /// A search from one situation.
 struct Search {
-    mode: Mode,
     situation: Situation,
     goal: Goal,
     /// The number of states so far that meet the goal.
@@ -318,7 +317,7 @@ struct Search {
 
 impl fmt::Debug for Search {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} mode, {:?}", self.mode, self.situation)
+        self.situation.fmt(f)
     }
 }
 
@@ -388,10 +387,9 @@ impl Model for Search {
 }
 
 /// Checks every state, and returns how many of them meet `goal`.
-fn search(mode: Mode, situation: Situation, goal: Goal) -> usize {
-    let initial = situation.initial(mode);
+fn search(situation: Situation, goal: Goal) -> usize {
+    let initial = situation.initial();
     let search = Search {
-        mode,
         situation,
         goal,
         hits: AtomicUsize::new(0),
@@ -401,12 +399,12 @@ fn search(mode: Mode, situation: Situation, goal: Goal) -> usize {
 }
 
 fn check_all(situation: Situation) {
-    search(Mode::Node, situation, |_| false);
+    search(situation, |_| false);
 }
 
 /// Like [`check_all`], but fails if the search misses the states that it is meant for.
 fn check_all_reaching(situation: Situation, goal: Goal) {
-    let hits = search(Mode::Node, situation, goal);
+    let hits = search(situation, goal);
     println!("{hits} of them meet the goal");
     assert!(hits > 0, "the search should reach its goal");
 }
@@ -636,17 +634,6 @@ fn request_from_another_incarnation_admits_nobody() {
 #[ignore = "slow: ./run.sh test-long"]
 fn command_that_is_wrongly_taken_for_delivered_still_commits() {
     check_all_reaching(LARGE_COMMAND, has_withheld_command);
-}
-
-/// The situations in which the modes differ.
-#[test]
-#[ignore = "slow: ./run.sh test-long"]
-fn public_mode_commits_no_command_twice_and_withholds_no_admission() {
-    assert_eq!(
-        search(Mode::Public, COMPACTED_COMMAND, has_double_commit),
-        0
-    );
-    assert_eq!(search(Mode::Public, CATCHING_UP, has_withheld_admission), 0);
 }
 
 #[test]

@@ -13,25 +13,6 @@ pub type Command = u32;
 /// Commands from this number on are too large to repeat in every message.
 pub const LARGE: Command = 1_000_000;
 
-/// How the replicas are configured.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Mode {
-    /// As in every node; see [`Replica::for_node`].
-    #[default]
-    Node,
-    /// As the library's public constructors leave them.
-    Public,
-}
-
-impl Mode {
-    fn configure(self, replica: Replica<Command, State>) -> Replica<Command, State> {
-        match self {
-            Mode::Node => replica.for_node(Limits::default(), weigh),
-            Mode::Public => replica,
-        }
-    }
-}
-
 fn weigh(command: &Command) -> usize {
     if *command >= LARGE {
         Limit::RepeatedBytes.default_value() + 1
@@ -99,7 +80,6 @@ pub struct AdmissionRequest {
 /// A replica, with its disk and state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Node {
-    mode: Mode,
     pub replica: Replica<Command, State>,
     /// The records that survive a restart.
     pub disk: Vec<Record<Command, State>>,
@@ -111,10 +91,9 @@ pub struct Node {
 }
 
 impl Node {
-    pub fn new(mode: Mode, replica: Replica<Command, State>) -> Node {
+    pub fn new(replica: Replica<Command, State>) -> Node {
         Node {
-            mode,
-            replica: mode.configure(replica),
+            replica: replica.with_limits(Limits::default(), weigh),
             disk: Vec::new(),
             state: State::default(),
             unanswered: Vec::new(),
@@ -127,7 +106,7 @@ impl Node {
         *self = Node {
             disk,
             is_caught_up: self.is_caught_up,
-            ..Node::new(self.mode, replica)
+            ..Node::new(replica)
         };
     }
 
@@ -198,7 +177,7 @@ impl Node {
 
     /// Takes the replica's messages. A request for admission goes with each one to the leader.
     fn send_messages(&mut self, own: usize, sent: &mut Vec<Envelope>) {
-        let is_asking = self.mode == Mode::Node && self.replica.awaits_admission(own);
+        let is_asking = self.replica.awaits_admission(own);
         while let Some((to, message)) = self.replica.poll_transmit() {
             let request = AdmissionRequest {
                 voter: own,

@@ -5,18 +5,11 @@
 
 use super::super::log::{Entry, LogPart};
 use super::super::{Body, Message, Replica, Vote};
-use super::node::Mode;
 use super::world::{Random, World};
 
-/// Runs the steps in both modes.
-fn play(voters: usize, steps: &str) {
-    play_in(Mode::Node, voters, steps);
-    play_in(Mode::Public, voters, steps);
-}
-
 /// Runs the steps, then lets the cluster settle.
-fn play_in(mode: Mode, voters: usize, steps: &str) {
-    let mut world = World::after(mode, voters, steps);
+fn play(voters: usize, steps: &str) {
+    let mut world = World::after(voters, steps);
     let result = world.settle(&mut Random::new(1), None);
     world.expect_ok(result);
 }
@@ -209,8 +202,8 @@ fn voters_in_different_terms_agree_on_a_leader() {
     );
 }
 
-/// The leader receives the command again after compacting its entry. In a node it commits again,
-/// and the caller skips it. In the public mode the leader drops it.
+/// The leader receives the command again after compacting its entry. It commits again, and the
+/// caller skips it.
 #[test]
 fn compacted_command_takes_effect_once() {
     play(
@@ -495,7 +488,7 @@ fn leader_does_not_hand_back_while_large_entries_are_uncommitted() {
             "client 1 a, timeout 1 2, 1>0 NewTerm, 0>1 Vote, 1>0 Append, 0>1 Ack, \
              client 1 {command}, hand-back 1"
         );
-        let world = World::after(Mode::Node, 3, &steps);
+        let world = World::after(3, &steps);
         assert_eq!(world.cluster.nodes[1].replica.leader(), leader);
     }
 }

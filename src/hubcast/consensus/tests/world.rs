@@ -34,7 +34,7 @@ use std::collections::BTreeMap;
 
 use super::super::{Body, Record, Replica};
 use super::cluster::{Input, ReplicaGroup, Violation};
-use super::node::{Command, Envelope, LARGE, Mode, Node, State};
+use super::node::{Command, Envelope, LARGE, Node, State};
 pub use crate::test_random::Random;
 
 #[derive(Default)]
@@ -63,16 +63,16 @@ fn parse_command(word: &str) -> Command {
 }
 
 impl World {
-    pub fn new(mode: Mode, voters: usize) -> World {
+    pub fn new(voters: usize) -> World {
         World {
-            cluster: ReplicaGroup::new(mode, voters),
+            cluster: ReplicaGroup::new(voters),
             ..World::default()
         }
     }
 
     /// A new world after these steps, which are separated by commas.
-    pub fn after(mode: Mode, voters: usize, steps: &str) -> World {
-        let mut world = World::new(mode, voters);
+    pub fn after(voters: usize, steps: &str) -> World {
+        let mut world = World::new(voters);
         for step in steps.split_terminator(',') {
             let result = world.step(step.trim());
             world.expect_ok(result);
@@ -83,8 +83,8 @@ impl World {
     /// Panics on a violation, with the steps that led to it.
     pub fn expect_ok<T>(&self, result: Result<T, Violation>) -> T {
         result.unwrap_or_else(|violation| {
-            let (mode, steps) = (self.cluster.mode, self.steps.join(", "));
-            panic!("{mode:?} mode: {violation}\nafter the steps: {steps}")
+            let steps = self.steps.join(", ");
+            panic!("{violation}\nafter the steps: {steps}")
         })
     }
 

@@ -179,7 +179,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Gives a replica this node's settings.
     fn adapt(&self, replica: Replica<C, S>) -> Replica<C, S> {
-        let mut replica = replica.for_node(self.limits.clone(), C::weight);
+        let mut replica = replica.with_limits(self.limits.clone(), C::weight);
         replica.has_disk = self.has_journal;
         replica
     }
