@@ -20,6 +20,10 @@ use super::series::{efficient, measure, metrics};
 use crate::report::store::entry::Status;
 use crate::run::options::Options;
 use crate::support::failure::Failure;
+use crate::support::own_files;
+
+/// The file with the plots, in the run's directory.
+const PLOTS: &str = "frontier.svg";
 
 /// The latency targets in the first table, in milliseconds. The rate is the default.
 const TARGETS: [u64; 12] = [
@@ -110,10 +114,10 @@ pub fn main() -> Result<String, Failure> {
              latency target, not counting acks\n\
              ratio: messages per operation divided by the bound\n";
 
-    let path = dir.path.join("frontier.svg");
-    std::fs::write(&path, draw_plots(&by_target, &by_rate)).map_err(Failure::cannot_write)?;
+    let plots = draw_plots(&by_target, &by_rate);
+    own_files::write(&dir.path, PLOTS, &plots).map_err(Failure::cannot_write)?;
     dir.list_series("frontier", Status::Finished)?;
-    Ok(format!("{text}plot: {}\n", path.display()))
+    Ok(format!("{text}plot: {}\n", dir.path.join(PLOTS).display()))
 }
 
 /// `at` is the point's latency target or rate.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -12,6 +12,7 @@ use super::shown::ReadEncoder;
 use super::{HISTORY, MESSAGES, NODE_FILES, NODE_LOGS};
 use crate::nodes::storage;
 use crate::support::failure::{Failure, with_path};
+use crate::support::own_files;
 use hubcast::json::{self, Object};
 use hubcast::time::Instant;
 
@@ -23,33 +24,6 @@ pub const MAX_FILE: u64 = 1 << 30;
 /// Turns an error from writing a run's files into a failure that names `path`.
 pub fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::cannot_write(with_path(path)(error))
-}
-
-/// Where to save a file without replacing one of the user's: `STEM.EXTENSION`, or else
-/// `STEM-2.EXTENSION` and so on. Only a file whose text `is_ours` may be replaced.
-pub fn choose_path(stem: &Path, extension: &str, is_ours: impl Fn(&str) -> bool) -> PathBuf {
-    let numbered = |number: u32| {
-        let mut path = stem.as_os_str().to_owned();
-        path.push(match number {
-            1 => format!(".{extension}"),
-            _ => format!("-{number}.{extension}"),
-        });
-        PathBuf::from(path)
-    };
-    let is_usable = |path: &PathBuf| match path.symlink_metadata() {
-        Ok(found) => found.is_file() && fs::read_to_string(path).is_ok_and(|it| is_ours(&it)),
-        Err(_) => true,
-    };
-    (1..).map(numbered).find(is_usable).unwrap_or_default()
-}
-
-/// Writes one of a run's files. If that fails, no part of it is left, and the error names it.
-pub fn write_file(path: &Path, text: &str) -> io::Result<()> {
-    fs::write(path, text).map_err(|error| {
-        let _ = fs::remove_file(path);
-        let name = path.file_name().unwrap_or_default().display();
-        io::Error::new(error.kind(), format!("{name}: {error}"))
-    })
 }
 
 /// Enough bytes for the marker that ends a truncated file, with any time in it.
@@ -78,9 +52,9 @@ struct LineFile {
 }
 
 impl LineFile {
-    fn create(path: &Path) -> io::Result<LineFile> {
+    fn create(dir: &Path, name: &str) -> io::Result<LineFile> {
         Ok(LineFile {
-            out: BufWriter::new(File::create(path)?),
+            out: BufWriter::new(File::create(own_files::claim(dir, name)?)?),
             remaining: Some(max_file_size()),
         })
     }
@@ -129,18 +103,18 @@ impl Recording {
     /// If an I/O operation fails. The error names the directory.
     pub fn create(dir: &Path) -> Result<Recording, Failure> {
         let to_failure = &cannot_write(dir);
-        super::cleanup::clear(dir).map_err(to_failure)?;
 
         // Do not recreate a scratch directory that is being removed on exit.
         let guard = super::scratch::delay_removal();
+        super::cleanup::clear(dir).map_err(to_failure)?;
         for name in [NODE_LOGS, NODE_FILES] {
             fs::create_dir_all(dir.join(name)).map_err(to_failure)?;
         }
         drop(guard);
 
         Ok(Recording {
-            messages: LineFile::create(&dir.join(MESSAGES)).map_err(to_failure)?,
-            history: LineFile::create(&dir.join(HISTORY)).map_err(to_failure)?,
+            messages: LineFile::create(dir, MESSAGES).map_err(to_failure)?,
+            history: LineFile::create(dir, HISTORY).map_err(to_failure)?,
             reads: ReadEncoder::default(),
             has_values: false,
             has_journals: false,

@@ -12,7 +12,7 @@ use super::broadcasts;
 use crate::nodes::processes::{Logging, Processes};
 use crate::nodes::queue::Queue;
 use crate::nodes::{Host, NODE_FILES};
-use crate::recording::NODE_LOGS;
+use crate::recording::{NODE_LOGS, cleanup};
 use crate::support::args::caller;
 use crate::support::failure::Failure;
 
@@ -75,6 +75,7 @@ pub fn measure(program: &Path, rate: u32) -> Result<String, Failure> {
 
 fn start(program: &Path) -> Result<Processes, Failure> {
     let dir = caller::runs_dir().join("bench");
+    cleanup::clear(&dir).map_err(Failure::cannot_write)?;
     for name in [NODE_LOGS, NODE_FILES] {
         fs::create_dir_all(dir.join(name)).map_err(Failure::cannot_write)?;
     }

@@ -364,7 +364,7 @@ fn measure_journal(program: &Path) -> Result<String, Failure> {
         text += &row(&format!("{name}, with a journal"), result);
     }
 
-    cleanup::delete_bulk(&dir, &[]);
+    cleanup::delete_bulk(&dir);
     Ok(text)
 }
 

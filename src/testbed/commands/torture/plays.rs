@@ -24,6 +24,7 @@ use crate::run::options::Options;
 use crate::run::{ProgressLine, run, run_virtual};
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::terminal;
+use crate::support::{files, own_files};
 use crate::torture::stories::BuiltIn;
 
 mod finding;
@@ -74,10 +75,10 @@ impl Player<'_> {
 
     /// Deletes plays left by an earlier invocation, so they are not mistaken for new ones.
     pub fn delete_old_plays(&self, stories: &[BuiltIn]) {
-        for play in cleanup::subdirectories(&self.dir) {
+        for play in files::subdirectories(&self.dir) {
             let name = play.file_name().unwrap_or_default().to_string_lossy();
             if is_name_of_play(&name, stories) {
-                cleanup::delete_bulk(&play, &[]);
+                cleanup::delete_bulk(&play);
             }
         }
     }
@@ -251,7 +252,7 @@ impl Player<'_> {
             }
             ended
         };
-        cleanup::seal(dir);
+        own_files::seal(dir);
 
         match ended {
             Ok(Ok(result)) => Ok(check(story, &result, Files::read(dir).ok().as_ref())),

@@ -14,6 +14,8 @@ use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use hubcast::time::Instant;
+
+use crate::support::own_files;
 pub use reader::{is_log_truncated, read_log, read_log_since};
 
 /// The maximum combined size of a log and its index, in bytes.
@@ -118,11 +120,13 @@ impl NodeLog {
     ///
     /// If an I/O operation fails.
     pub fn open(dir: &Path, node: &str) -> io::Result<NodeLog> {
-        let path = log_path(dir, node);
-        let open = |path: &Path| File::options().append(true).create(true).open(path);
-        let (text, times) = (open(&path)?, open(&path.with_extension("times"))?);
+        let open = |extension: &str| {
+            let path = own_files::claim(dir, &format!("node-logs/{node}.{extension}"))?;
+            File::options().append(true).create(true).open(path)
+        };
+        let (text, times) = (open("log")?, open("times")?);
         Ok(NodeLog {
-            path,
+            path: log_path(dir, node),
             text_length: text.metadata()?.len(),
             times_length: times.metadata()?.len(),
             text: BufWriter::new(text),

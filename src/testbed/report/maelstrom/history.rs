@@ -28,6 +28,7 @@ use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::{Entry, Stream};
 use crate::report::store::timestamp;
 use crate::run::options::Options;
+use crate::support::own_files;
 use crate::workloads::errors::find_error;
 use hubcast::json::{self, Json};
 use hubcast::time::Instant;
@@ -101,7 +102,7 @@ struct Files {
 
 impl Files {
     fn create(dir: &Path, started: Duration) -> io::Result<Files> {
-        let create = |name| File::create(dir.join(name)).map(BufWriter::new);
+        let create = |name| File::create(own_files::claim(dir, name)?).map(BufWriter::new);
         Ok(Files {
             text: create("history.txt")?,
             edn: create("history.edn")?,

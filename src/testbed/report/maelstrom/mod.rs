@@ -12,7 +12,7 @@ mod nemesis;
 mod results;
 mod statistics;
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
@@ -21,6 +21,7 @@ use crate::explain::ExplainedRun;
 use crate::report::store::timestamp;
 use crate::run::options::Options;
 use crate::run::result::Validity;
+use crate::support::own_files;
 use crate::support::terminal::strip_controls;
 use edn::Edn;
 use statistics::Statistics;
@@ -83,7 +84,7 @@ pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> 
     };
     append_to_log(dir, &format!("{report}{results}\n\n{verdict}"))?;
     // Scripts wait for this file, so it comes last.
-    fs::write(dir.join("results.edn"), results)
+    own_files::write(dir, "results.edn", &results)
 }
 
 /// Writes the files of a run that `started` at that Unix time and ended early: its operations so
@@ -108,6 +109,6 @@ fn append_to_log(dir: &Path, text: &str) -> io::Result<()> {
     let mut log = File::options()
         .create(true)
         .append(true)
-        .open(dir.join(LOG))?;
+        .open(own_files::claim(dir, LOG)?)?;
     writeln!(log, "{}", strip_controls(text))
 }

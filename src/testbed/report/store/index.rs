@@ -17,6 +17,7 @@ use crate::recording::cleanup;
 use crate::report::style::{STYLESHEET, header};
 use crate::run::result::Outcome;
 use crate::support::args::caller;
+use crate::support::files;
 use crate::support::html::escape_html;
 use crate::support::words::plural;
 
@@ -93,12 +94,12 @@ pub(super) fn write(store: &Path) -> io::Result<()> {
     let Some(path) = super::index_path(store) else {
         return Ok(());
     };
-    // Concurrent runs recognise the file by its title, so it is never emptied.
-    let mut file = File::options()
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .open(path)?;
+    // Concurrent runs recognise the file by its title, so it is never empty.
+    if !path.exists() {
+        return files::write_whole(&path, render(store, "").as_bytes());
+    }
+
+    let mut file = File::options().write(true).open(path)?;
     // Some file systems have no locks.
     let _ = file.lock();
     let page = render(store, "");
@@ -134,7 +135,7 @@ pub fn link(path: &str, text: &str) -> String {
 
 /// The names in a directory, sorted. Names that are not UTF-8 are left out.
 pub fn names(directory: &Path) -> Vec<String> {
-    let mut names: Vec<String> = cleanup::entries(directory)
+    let mut names: Vec<String> = files::entries(directory)
         .filter_map(|entry| entry.file_name().into_string().ok())
         .collect();
     names.sort();

@@ -4,10 +4,12 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, Read, Seek, Write};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use hubcast::json::Json;
+
+use crate::support::files::{is_taken, write_whole};
 
 /// The prefix of a run entry.
 pub(super) const RUN: &str = "hubcastRun(\"";
@@ -39,7 +41,7 @@ pub(super) fn path(store: &Path) -> PathBuf {
     };
     // Keep using an existing list, even if the user has since removed their `runs.js`.
     let existing = (0..2).map(numbered).find(|path| is_list(path));
-    let is_usable = |path: &PathBuf| path.symlink_metadata().is_err() || is_list(path);
+    let is_usable = |path: &PathBuf| !is_taken(path) || is_list(path);
     existing
         .or_else(|| (0..).map(numbered).find(is_usable))
         .unwrap_or_default()
@@ -59,16 +61,10 @@ fn is_list(path: &Path) -> bool {
 
 /// Opens the list for reading and appending, creating it if needed.
 pub(super) fn open(path: &Path) -> io::Result<File> {
-    let mut list = File::options()
-        .read(true)
-        .append(true)
-        .create(true)
-        .open(path)?;
-    if list.metadata()?.len() == 0 {
-        writeln!(list, "{HEADER}")?;
-        list.rewind()?;
+    if !is_taken(path) {
+        write_whole(path, format!("{HEADER}\n").as_bytes())?;
     }
-    Ok(list)
+    File::options().read(true).append(true).open(path)
 }
 
 /// The listed runs and parts of runs, keyed by their directory under `store`.

@@ -1,0 +1,124 @@
+//! Which files in a directory are the testbed's. Only those are ever replaced or deleted.
+//!
+//! A name proves nothing, because users save and edit files beside a run, even while it goes on. So
+//! whoever writes a file adds it to the directory's [`LIST`], with a *stamp*: its length and its
+//! modification time. A file that is not listed, or has another stamp, is the user's.
+//!
+//! What still grows, such as a log, is listed as [`OPEN`] until the run [seals](seal) it. If the
+//! list cannot be written, files merely count as the user's.
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use super::files::{is_taken, list_paths, move_aside, write_whole};
+
+/// Holds a stamp, a space, a relative path and a NUL for each file. A later entry wins.
+pub const LIST: &str = ".own-files";
+
+/// The stamp of a file that is still being written. For a directory, it covers all the contents.
+const OPEN: &str = "open";
+
+/// Reserves `name`, a path below `directory`, for something that grows until it is [sealed](seal).
+///
+/// # Errors
+///
+/// If the user has something by that name, and it cannot be moved aside.
+pub fn claim(directory: &Path, name: &str) -> io::Result<PathBuf> {
+    let path = make_way(directory, name)?;
+    append(directory, &encode(OPEN, name.as_ref()));
+    Ok(path)
+}
+
+/// Writes the file `name` in `directory`, completely or not at all.
+///
+/// # Errors
+///
+/// If that fails. The error names the file.
+pub fn write(directory: &Path, name: &str, text: &str) -> io::Result<()> {
+    make_way(directory, name)
+        .and_then(|path| write_whole(&path, text.as_bytes()))
+        .map_err(|error| io::Error::new(error.kind(), format!("{name}: {error}")))?;
+
+    append(directory, &encode_current(directory, name.as_ref()));
+    Ok(())
+}
+
+/// Stamps what was [claimed](claim), so that it becomes the user's if it changes from now on.
+pub fn seal(directory: &Path) {
+    let mut entries = Vec::new();
+    for name in find_all(directory) {
+        entries.extend(encode_current(directory, &name));
+    }
+    if is_taken(&directory.join(LIST)) {
+        let _ = write_whole(&directory.join(LIST), &entries);
+    }
+}
+
+/// The testbed's files and directories, as paths below `directory`. A directory comes before its
+/// contents.
+pub fn find_all(directory: &Path) -> Vec<PathBuf> {
+    let list = List::read(directory);
+    let names = list_paths(directory).into_iter();
+    names.filter(|name| list.has(directory, name)).collect()
+}
+
+/// Moves aside whatever the user has under `name`, and returns the path.
+fn make_way(directory: &Path, name: &str) -> io::Result<PathBuf> {
+    let path = directory.join(name);
+    if is_taken(&path) && !List::read(directory).has(directory, name.as_ref()) {
+        move_aside(&path)?;
+    }
+    Ok(path)
+}
+
+/// The stamp of each listed path.
+struct List(BTreeMap<PathBuf, String>);
+
+impl List {
+    fn read(directory: &Path) -> List {
+        let bytes = fs::read(directory.join(LIST)).unwrap_or_default();
+        let entries = bytes.split_inclusive(|byte| *byte == 0);
+        List(entries.filter_map(decode).collect())
+    }
+
+    /// Whether `name` is listed, and unchanged or still open.
+    fn has(&self, directory: &Path, name: &Path) -> bool {
+        let is_open = |path: &Path| self.0.get(path).is_some_and(|stamp| stamp == OPEN);
+        name.ancestors().any(is_open) || self.0.get(name) == Some(&read_stamp(directory, name))
+    }
+}
+
+fn read_stamp(directory: &Path, name: &Path) -> String {
+    match directory.join(name).symlink_metadata() {
+        // Adding a file changes a directory's time, but only empty directories are deleted.
+        Ok(found) if found.is_dir() => "directory".into(),
+        Ok(file) => format!("{}@{}.{:09}", file.len(), file.mtime(), file.mtime_nsec()),
+        Err(_) => "missing".into(),
+    }
+}
+
+fn append(directory: &Path, entry: &[u8]) {
+    let path = directory.join(LIST);
+    let list = File::options().append(true).create(true).open(path);
+    let _ = list.and_then(|mut list| list.write_all(entry));
+}
+
+fn encode_current(directory: &Path, name: &Path) -> Vec<u8> {
+    encode(&read_stamp(directory, name), name)
+}
+
+fn encode(stamp: &str, name: &Path) -> Vec<u8> {
+    [stamp.as_bytes(), b" ", name.as_os_str().as_bytes(), b"\0"].concat()
+}
+
+/// Returns an entry's path and stamp; `None` if it was cut short.
+fn decode(entry: &[u8]) -> Option<(PathBuf, String)> {
+    let mut parts = entry.strip_suffix(b"\0")?.splitn(2, |byte| *byte == b' ');
+    let stamp = str::from_utf8(parts.next()?).ok()?;
+    Some((OsStr::from_bytes(parts.next()?).into(), stamp.into()))
+}
