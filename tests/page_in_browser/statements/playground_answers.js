@@ -107,13 +107,11 @@ const checkTable = truth => {
 };
 
 const faultFacts = truth =>
-  truth.nodes
-    .flatMap(node => {
-      const name = node ? `n${node}` : 'hub n0';
-      if (truth.isDown(node)) return `${name} down ${inSeconds(truth.lastKill(node))}`;
-      return truth.isCutOff(node) ? `${name} cut off` : [];
-    })
-    .slice(0, 4);
+  truth.nodes.flatMap(node => {
+    const name = node ? `n${node}` : 'hub n0';
+    if (truth.isDown(node)) return `${name} down ${inSeconds(truth.lastKill(node))}`;
+    return truth.isCutOff(node) ? `${name} cut off` : [];
+  });
 
 const fateFacts = (truth, message) => {
   if (message.end > t) return truth.isQueued(message) ? `queued n${message.to}` : 'flight';
@@ -166,7 +164,7 @@ const valueWhyFacts = (truth, value) => {
     `${value} missing ${names(missing)}`,
     truth.write === 'send' ? 'once committed' : '',
     faultFacts(truth),
-    reasons.flat().slice(0, 4),
+    reasons.flat(),
     unsent.length ? `no ${names(unsent)}` : '',
     truth.nodes.filter(node => isHolding(truth, node, value)).map(node => `n${node} holding batch`),
   ].join();

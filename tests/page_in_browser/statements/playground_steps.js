@@ -195,7 +195,12 @@ const checkSteps = truth => {
 const checkLog = truth => {
   const past = run.sentences.filter(({at}) => at <= t);
   const listed = past.slice(-60).map(({at, words}) => inSeconds(at) + words);
-  expect('log', textsOf('#log li'), listed);
+  expect('log', textsOf('#log li:has(time)'), listed);
+  expect(
+    'log',
+    textsOf('#log button').join().replace(/\D/g, ''),
+    String(past.length - listed.length || ''),
+  );
   expect('headline', $('say').textContent, past.at(-1).words);
 
   const sent = truth.sent().filter(each => !each.isCopy);

@@ -193,19 +193,19 @@ const ringSize = () => {
   return [310, run.nodes > 7 ? 210 : run.nodes > 4 ? 130 : 105];
 };
 
-let layout = '';
+/** Whether processes may yet turn out to be a star. That takes a moment after each restart. */
+const mayBeStar = () =>
+  DATA.isLive && !isStar() && !run.oddMessage && run.messages.every(({body}) => isStarDelta(body));
+
+/** What the layout was made for. */
+let layout = {cluster: '', shape: ''};
 const layOut = () => {
-  const wanted = [
-    run.nodes,
-    run.workload,
-    run.service,
-    isStar(),
-    isSmallStar(),
-    isHubCentred(),
-    narrowScreen.matches,
-  ].join();
-  if (layout === wanted) return;
-  layout = wanted;
+  const cluster = [run.nodes, run.workload, run.service, narrowScreen.matches].join();
+  const shape = [isStar(), isSmallStar(), isHubCentred()].join();
+  // A restart must not move the nodes from under the pointer.
+  if (cluster === layout.cluster && (shape === layout.shape || mayBeStar())) return;
+  layout = {cluster, shape};
+
   const [width, height] = ringSize();
   places = arrange(width, height);
   const top = ringTop() - (isHubCentred() ? hubRow() * nodeScale() : 0);

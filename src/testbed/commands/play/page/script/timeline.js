@@ -1,5 +1,6 @@
 // The timeline: the messages and faults around the time on screen, with one lane for each node.
 
+/** More messages than this would slow every frame, and could not be told apart. */
 const MAX_LINES = 300;
 /** The width of the lanes' names, in pixels. */
 const GUTTER = 34;
@@ -44,10 +45,8 @@ const drawTimeline = () => {
       parts.push(path(`band ${kind}`, height ? `${top}v${height}h${-length}z` : top));
     }
 
-  const visible = run.messages
-    .filter(each => isSent(each) && dueOf(each) >= start)
-    .slice(-MAX_LINES);
-  for (const message of visible) {
+  const visible = run.messages.filter(each => isSent(each) && dueOf(each) >= start);
+  for (const message of visible.slice(-MAX_LINES)) {
     const {from, to, sent, end, fate} = message;
     const duration = Math.max(
       1,
@@ -71,6 +70,11 @@ const drawTimeline = () => {
   parts.push(draw('rect', {width: GUTTER, height: bottom}));
   for (const node of lanes.filter((_, index) => index % Math.ceil(12 / gap) === 0))
     parts.push(draw('text', {y: y(node)}, nameOf(node).replace(/.*-/, '')));
+
+  if (visible.length > MAX_LINES) {
+    const words = `${plural(visible.length - MAX_LINES, 'earlier message')} not shown`;
+    parts.push(draw('text', {class: 'omitted', x: right, y: 8}, words));
+  }
 
   const least = (span * 70) / width;
   const power = 10 ** Math.floor(Math.log10(least));

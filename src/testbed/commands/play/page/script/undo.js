@@ -59,7 +59,7 @@ const revert = async depth => {
 const undo = () =>
   enqueue(() => {
     if (!isEdited()) return versions.length && revert(versions.length - 1);
-    if (!hasEnded) showError(abortReason, true);
+    showError(abortReason, true);
     return setEditor(story.text);
   });
 

@@ -26,13 +26,11 @@ const describeAttempts = (messages, node, what) => {
 
 /** The faults that keep values from spreading at the time on screen, each as a sentence. */
 const describeFaults = () =>
-  allNodes()
-    .flatMap(node => {
-      const name = node === 0 && hasHub() ? 'The hub, n0,' : `n${node}`;
-      if (isDown(node)) return [`${name} has been down since ${seconds(lastKill(node))}.`];
-      return isCutOff(node) ? [`${name} is cut off.`] : [];
-    })
-    .slice(0, 4);
+  allNodes().flatMap(node => {
+    const name = node === 0 && hasHub() ? 'The hub, n0,' : `n${node}`;
+    if (isDown(node)) return [`${name} has been down since ${seconds(lastKill(node))}.`];
+    return isCutOff(node) ? [`${name} is cut off.`] : [];
+  });
 
 /** @type {(value: number) => number[]} The running nodes that do not have a value. */
 const findMissing = value => runningNodes().filter(node => !valuesOf(node).values.includes(value));
@@ -69,7 +67,6 @@ const explainValue = value => {
     if (attempts.length) reasons.push(describeAttempts(attempts, node, 'it'));
     else if (!loss) unsent.push(`n${node}`);
   }
-  reasons.splice(4);
   if (unsent.length) reasons.push(`No message has carried it to ${listOf(unsent)} yet.`);
   const holders = allNodes().filter(node => hasStreams() && findUnsent(node).includes(value));
   const isLog = isHubcast && run.workload === 'kafka';
