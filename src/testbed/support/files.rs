@@ -6,6 +6,9 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+/// The extension of a file that [`write_whole`] has not finished.
+pub const PART: &str = "hubcast-part";
+
 /// A directory's readable entries.
 pub fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
     fs::read_dir(directory).into_iter().flatten().flatten()
@@ -72,7 +75,7 @@ pub fn move_aside(path: &Path) -> io::Result<PathBuf> {
 ///
 /// If the file cannot be written. Whatever was at `path` is then still there.
 pub fn write_whole(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let temporary = with_suffix(path, ".hubcast-part");
+    let temporary = with_suffix(path, &format!(".{PART}"));
     let mode = if bytes.starts_with(b"#!") {
         0o777
     } else {

@@ -4,8 +4,7 @@
 //! whoever writes a file adds it to the directory's [`LIST`], with a *stamp*: its length and its
 //! modification time. A file that is not listed, or has another stamp, is the user's.
 //!
-//! What still grows, such as a log, is listed as [`OPEN`] until the run [seals](seal) it. If the
-//! list cannot be written, files merely count as the user's.
+//! What still grows, such as a log, is listed as [`OPEN`] until the run [seals](seal) it.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -15,7 +14,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::files::{is_taken, list_paths, move_aside, write_whole};
+use super::files::{PART, is_taken, list_paths, move_aside, write_whole};
 
 /// Holds a stamp, a space, a relative path and a NUL for each file. A later entry wins.
 pub const LIST: &str = ".own-files";
@@ -27,10 +26,10 @@ const OPEN: &str = "open";
 ///
 /// # Errors
 ///
-/// If the user has something by that name, and it cannot be moved aside.
+/// If something of the user's cannot be moved aside, or the list cannot be written.
 pub fn claim(directory: &Path, name: &str) -> io::Result<PathBuf> {
     let path = make_way(directory, name)?;
-    append(directory, &encode(OPEN, name.as_ref()));
+    append(directory, &encode(OPEN, name.as_ref()))?;
     Ok(path)
 }
 
@@ -42,10 +41,8 @@ pub fn claim(directory: &Path, name: &str) -> io::Result<PathBuf> {
 pub fn write(directory: &Path, name: &str, text: &str) -> io::Result<()> {
     make_way(directory, name)
         .and_then(|path| write_whole(&path, text.as_bytes()))
-        .map_err(|error| io::Error::new(error.kind(), format!("{name}: {error}")))?;
-
-    append(directory, &encode_current(directory, name.as_ref()));
-    Ok(())
+        .and_then(|()| append(directory, &encode_current(directory, name.as_ref())))
+        .map_err(|error| io::Error::new(error.kind(), format!("{name}: {error}")))
 }
 
 /// Stamps what was [claimed](claim), so that it becomes the user's if it changes from now on.
@@ -86,10 +83,12 @@ impl List {
         List(entries.filter_map(decode).collect())
     }
 
-    /// Whether `name` is listed, and unchanged or still open.
+    /// Whether `name` is listed, and unchanged or still open, or is left from an interrupted write.
     fn has(&self, directory: &Path, name: &Path) -> bool {
         let is_open = |path: &Path| self.0.get(path).is_some_and(|stamp| stamp == OPEN);
-        name.ancestors().any(is_open) || self.0.get(name) == Some(&read_stamp(directory, name))
+        name.ancestors().any(is_open)
+            || name.extension() == Some(PART.as_ref())
+            || self.0.get(name) == Some(&read_stamp(directory, name))
     }
 }
 
@@ -102,10 +101,10 @@ fn read_stamp(directory: &Path, name: &Path) -> String {
     }
 }
 
-fn append(directory: &Path, entry: &[u8]) {
+fn append(directory: &Path, entry: &[u8]) -> io::Result<()> {
     let path = directory.join(LIST);
-    let list = File::options().append(true).create(true).open(path);
-    let _ = list.and_then(|mut list| list.write_all(entry));
+    let mut list = File::options().append(true).create(true).open(path)?;
+    list.write_all(entry)
 }
 
 fn encode_current(directory: &Path, name: &Path) -> Vec<u8> {
