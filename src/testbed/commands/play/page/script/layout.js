@@ -193,18 +193,13 @@ const ringSize = () => {
   return [310, run.nodes > 7 ? 210 : run.nodes > 4 ? 130 : 105];
 };
 
-/** Whether processes may yet turn out to be a star. That takes a moment after each restart. */
-const mayBeStar = () =>
-  DATA.isLive && !isStar() && !run.oddMessage && run.messages.every(({body}) => isStarDelta(body));
-
 /** What the layout was made for. */
-let layout = {cluster: '', shape: ''};
+let layout = '';
 const layOut = () => {
-  const cluster = [run.nodes, run.workload, run.service, narrowScreen.matches].join();
-  const shape = [isStar(), isSmallStar(), isHubCentred()].join();
-  // A restart must not move the nodes from under the pointer.
-  if (cluster === layout.cluster && (shape === layout.shape || mayBeStar())) return;
-  layout = {cluster, shape};
+  const cluster = [run.nodes, run.workload, run.service, narrowScreen.matches];
+  const wanted = [...cluster, isStar(), isSmallStar(), isHubCentred()].join();
+  if (wanted === layout) return;
+  layout = wanted;
 
   const [width, height] = ringSize();
   places = arrange(width, height);
