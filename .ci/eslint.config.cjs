@@ -37,7 +37,8 @@ module.exports = [
       files: [file],
       languageOptions: {globals: Object.fromEntries(shared.map(name => [name, 'writable']))},
       rules: {
-        // Another script may be the one that uses a top-level name.
+        // Another script may be the one that assigns or uses a top-level name.
+        'no-unassigned-vars': 'off',
         'no-unused-vars': ['error', {vars: 'local'}],
         // A node's output must never be parsed as markup.
         'no-restricted-properties': [

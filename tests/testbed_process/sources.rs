@@ -305,7 +305,7 @@ fn a_source_that_cannot_be_compiled_is_a_usage_error() {
     let stderr = run_command(2, without_rustc.env("PATH", "/nowhere")).stderr;
     stderr.assert_contains("rustup.rs");
 
-    let old = write_bin("old-rust", "[ \"$1\" = -V ] && echo rustc 1.63.0");
+    let old = write_bin("old-rust", "[ \"$1\" = -V ] && echo rustc 1.99.0");
     fs::rename(&old, old.with_file_name("rustc")).unwrap();
     let mut with_old_rustc = home.command("trace --bin src/star.rs");
     let stderr = run_command(2, with_old_rustc.env("PATH", old.parent().unwrap())).stderr;

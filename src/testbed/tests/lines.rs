@@ -29,5 +29,5 @@ pub fn list<'a, 'b>(json: &'a Json<'b>) -> &'a [Json<'b>] {
 /// Appends a line to `out`. `fields` are the members of its body.
 pub fn send(out: &mut Vec<u8>, src: &str, dest: &str, fields: &str) {
     let line = format!(r#"{{"src":"{src}","dest":"{dest}","body":{{{fields}}}}}"#);
-    out.extend(line.bytes().chain([b'\n']));
+    out.extend(line.bytes().chain(*b"\n"));
 }
