@@ -145,7 +145,7 @@ pub fn print_comparison(copy: &Copy, mutant: &Patch) {
                 !output.stdout.is_empty(),
                 "{command} printed nothing: {errors}"
             );
-            String::from_utf8_lossy(&output.stdout).into_owned()
+            String::from_utf8_lossy_owned(output.stdout)
         };
         commands.iter().map(run).collect()
     };

@@ -47,7 +47,7 @@ fn check_saved_story(page: &mut Page, name: &str, args: &str, verdict: &str) {
     let story = story.as_str().unwrap().to_owned() + "expect all\n";
     write_story(name, &story);
     let output = testbed(&format!("trace {name}.story {args}")).output();
-    let output = String::from_utf8_lossy(&output.unwrap().stdout).into_owned();
+    let output = String::from_utf8_lossy_owned(output.unwrap().stdout);
     let what = format!("{name}: trace runs the saved story with the same result");
     let passed = output.contains(verdict);
     let detail = output + &story;

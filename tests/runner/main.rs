@@ -113,7 +113,7 @@ fn run_long(args: &[String], filters: &[String]) -> io::Result<ExitCode> {
 /// What a command lists instead of running its tests; `None` if it fails.
 fn list_tests(command: &mut Command) -> io::Result<Option<String>> {
     let output = command.arg("--list").stderr(Stdio::inherit()).output()?;
-    let listed = String::from_utf8_lossy(&output.stdout).into_owned();
+    let listed = String::from_utf8_lossy_owned(output.stdout);
     Ok(output.status.success().then_some(listed))
 }
 

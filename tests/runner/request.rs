@@ -112,8 +112,8 @@ fn find_small_node(args: &[String]) -> Option<&'static str> {
         "--no-run",
     ];
     let words = Vec::from_iter(args.iter().flat_map(|arg| arg.split('=')));
-    let bins = words.windows(2).filter(|pair| pair[0] == "--bin");
-    let nodes = bins.map(|pair| ["star", "flood"].into_iter().find(|it| *it == pair[1]));
+    let bins = words.array_windows().filter(|[key, _]| *key == "--bin");
+    let nodes = bins.map(|[_, bin]| ["star", "flood"].into_iter().find(|it| it == bin));
 
     let nodes: Vec<&str> = nodes.collect::<Option<_>>()?;
     nodes.first().copied().filter(|_| !has_any(args, &others))

@@ -125,8 +125,8 @@ impl<'a> Spread<'a> {
 
         let (conclusion, _) = conclusion.split_once(".\n").unwrap();
         let words = Vec::from_iter(conclusion.split_whitespace());
-        for hop in words.windows(3).filter(|it| it[1] == "->") {
-            checks.push((HOPS, self.hops(hop[0], hop[2]).next().is_some()));
+        for [from, _, to] in words.array_windows().filter(|it| it[1] == "->") {
+            checks.push((HOPS, self.hops(from, to).next().is_some()));
         }
         checks
     }

@@ -306,9 +306,7 @@ impl Disk for Files {
     fn keep_copy(&mut self, label: &str) -> io::Result<String> {
         // Copy, because a rename would briefly leave no journal, and hard links aren't portable.
         let mut journal = File::open(&self.path).map_err(describe("open", &self.path))?;
-        let mut name = self.path.clone().into_os_string();
-        name.push(format!(".{label}"));
-        let (mut copy, path) = create_unused(Path::new(&name))?;
+        let (mut copy, path) = create_unused(&self.path.with_added_extension(label))?;
 
         // Leave no partial copy behind that could be mistaken for the whole journal.
         let copied = io::copy(&mut journal, &mut copy);

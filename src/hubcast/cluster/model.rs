@@ -360,7 +360,7 @@ fn reply_from_an_earlier_round_does_not_count() {
     census.handle_inquiry(own.id, 2, reply(Instant::ZERO), claim(IDS[1]));
     census.handle_inquiry(own.id, 1, reply(second_round), claim(IDS[1]));
     census.end_turn(second_round, &own);
-    assert!(matches!(census.verdict(), Verdict::Stop { .. }));
+    std::assert_matches!(census.verdict(), Verdict::Stop { .. });
     census.handle_inquiry(own.id, 2, reply(second_round), claim(IDS[1]));
     census.end_turn(second_round, &own);
     assert_eq!(census.verdict(), Verdict::Join(IDS[1]));

@@ -139,10 +139,10 @@ fn parsed_values_round_trip() {
 
 #[test]
 fn text_without_escapes_is_borrowed() {
-    assert!(matches!(
+    std::assert_matches!(
         value(r#"{"name":"value"}"#).as_object(),
         Some([(Cow::Borrowed("name"), Json::String(Cow::Borrowed("value")))])
-    ));
+    );
 }
 
 #[test]

@@ -4,7 +4,6 @@
 //! all nodes are idle, the clock jumps to the next event. So a run is as fast as the machine, and
 //! the same seed produces the same run, byte for byte.
 
-use std::convert::Infallible;
 use std::path::Path;
 use std::time::Duration;
 
@@ -23,7 +22,7 @@ const WALL_CLOCK_AT_ZERO: u64 = 1_609_459_200_000_000;
 #[derive(Debug)]
 pub struct Simulation {
     /// The engine keeps its events to itself, so the cluster's event type has no values.
-    pub cluster: Cluster<Infallible>,
+    pub cluster: Cluster<!>,
     names: Vec<String>,
     /// One log per node, or none if the run has no directory.
     logs: Vec<NodeLog>,
@@ -117,7 +116,7 @@ impl Simulation {
     }
 
     /// Advances the clock to the next step or to `until`, whichever comes first.
-    pub fn next(&mut self, until: Instant) -> Option<Next<Infallible>> {
+    pub fn next(&mut self, until: Instant) -> Option<Next<!>> {
         // Convert from the run's clock to the cluster's.
         let until = until + self.began;
         if self.cluster.due().is_some_and(|due| due <= until) {

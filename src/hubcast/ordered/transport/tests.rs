@@ -177,7 +177,7 @@ fn ack_is_updated_while_its_commands_are_in_transfer() {
     let [Letter::<M>::Log(message)] = &letters[..] else {
         panic!("expected one message, got {letters:?}");
     };
-    assert!(matches!(message.body, Body::Ack { end: 7, .. }));
+    std::assert_matches!(message.body, Body::Ack { end: 7, .. });
 }
 
 /// Reads do not trigger compaction on a busy sender, since that would invalidate the transfer.

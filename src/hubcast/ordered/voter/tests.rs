@@ -140,7 +140,7 @@ fn new_voters_wait_for_an_absent_one() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     run_without(Some(2), &mut voters, 0..20_000);
-    assert!(matches!(voters[0].obstacle(), Obstacle::AbsentVoters(absent) if absent == [2]));
+    std::assert_matches!(voters[0].obstacle(), Obstacle::AbsentVoters(absent) if absent == [2]);
     assert_eq!(committed(&mut voters[0]), []);
 
     run(&mut voters, 20_000..20_600);

@@ -60,7 +60,7 @@ fn deliver_all(cluster: &mut TestCluster) -> (usize, Instant, String) {
                         (sent, last) = (sent + 1, cluster.now());
                         cluster.schedule(last + Duration::from_millis(100), (dest, line));
                     }
-                    None => reply = String::from_utf8_lossy(&line).into_owned(),
+                    None => reply = String::from_utf8_lossy_owned(line),
                 }
             }
         }
@@ -128,7 +128,7 @@ fn timers_are_deferred_until_a_stall_ends() {
     cluster.waiting.clear();
     cluster.set_timer(0, Some(cluster.now()));
     let begun = cluster.now();
-    assert!(matches!(cluster.next(), Some(Next::Timer(0))));
+    std::assert_matches!(cluster.next(), Some(Next::Timer(0)));
     assert_eq!((cluster.now(), cluster.due()), (begun, Some(end)));
 }
 
@@ -160,7 +160,7 @@ fn a_pause_defers_input_and_timers() {
     cluster.advance_clock(cluster.now() + Duration::from_millis(500));
     cluster.resume(0);
     next_line(&mut cluster).assert_contains("[1,2]");
-    assert!(matches!(cluster.next(), Some(Next::Timer(0))));
+    std::assert_matches!(cluster.next(), Some(Next::Timer(0)));
 }
 
 #[test]

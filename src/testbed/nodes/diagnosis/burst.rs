@@ -84,10 +84,7 @@ impl Burst {
 /// Finds the error that is nearest above a burst's first trace, or else the line above that trace.
 fn find_heading(burst: &[String]) -> Option<usize> {
     let mut errors = (0..burst.len()).filter(|&index| is_error(&burst[index]));
-    match burst
-        .windows(2)
-        .position(|pair| is_same_entry(&pair[0], &pair[1]))
-    {
+    match burst.array_windows().position(|[a, b]| is_same_entry(a, b)) {
         Some(above) => errors.rfind(|&index| index <= above).or(Some(above)),
         // A few lines are a log that ends with its error. Many are a report that starts with it.
         None if burst.len() <= TAIL_LINES => errors.next_back(),

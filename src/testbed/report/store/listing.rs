@@ -77,7 +77,7 @@ pub fn read(store: &Path) -> BTreeMap<String, Listed> {
 }
 
 fn parse(line: &str) -> Option<(String, Listed)> {
-    let arguments = line.strip_prefix(PAGE)?.strip_suffix(");")?;
+    let arguments = line.strip_circumfix(PAGE, ");")?;
     let arguments = format!("[{arguments}]");
     let json = Json::parse(arguments.as_bytes()).ok()?;
     let mut strings = json.as_array()?.iter().filter_map(Json::as_str);

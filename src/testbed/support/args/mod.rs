@@ -154,8 +154,8 @@ fn unexpected_value(name: &str, value: &str) -> UsageError {
 
 /// The error for a stray `word` in `args`, if it follows a flag as if it were its value.
 pub fn blame_flag(specs: &[Spec], args: &[String], word: &str) -> Option<UsageError> {
-    let pair = args.windows(2).find(|pair| pair[1] == word)?;
-    let flag = find_option(specs, &pair[0]).filter(|spec| !spec.takes_value)?;
+    let [before, _] = args.array_windows().find(|[_, arg]| arg == word)?;
+    let flag = find_option(specs, before).filter(|spec| !spec.takes_value)?;
     Some(unexpected_value(flag.long, word))
 }
 

@@ -136,8 +136,8 @@ impl<const G_SET: bool> Invariants for SetChecker<G_SET> {
     fn is_synced(&self, nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
         let values = |node: usize| self.values_of(nodes[node].as_ref());
         component
-            .windows(2)
-            .all(|pair| values(pair[0]).ranges().eq(values(pair[1]).ranges()))
+            .array_windows()
+            .all(|&[a, b]| values(a).ranges().eq(values(b).ranges()))
     }
 
     fn is_complete(&self, nodes: &[Box<dyn AnyNode>]) -> bool {

@@ -142,7 +142,7 @@ pub fn text(item: &impl Item) -> String {
         length => format!("... ({length} bytes, checksum {:08x})", crc32(&text)),
     };
     text.truncate(MAX_TEXT);
-    String::from_utf8_lossy(&text).into_owned() + &end
+    String::from_utf8_lossy_owned(text) + &end
 }
 
 fn entry_text<C: Item>(entry: &Entry<C>) -> String {

@@ -401,7 +401,7 @@ mod tests {
                     "expected each kind once per round with seed {seed}, got {round:?}"
                 );
             }
-            assert!(kinds.windows(2).all(|pair| pair[0] != pair[1]));
+            assert!(kinds.array_windows().all(|[a, b]| a != b));
         }
     }
 

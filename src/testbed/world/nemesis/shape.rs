@@ -101,9 +101,9 @@ mod tests {
             (Kind::MinorityThird, 8),
             (Kind::Majority, 12),
         ] {
-            assert!(matches!(shape(kind, 25), Shape::Split(side) if side.len() == size));
+            std::assert_matches!(shape(kind, 25), Shape::Split(side) if side.len() == size);
         }
-        assert!(matches!(shape(Kind::OneWay, 25), Shape::OneWay { from, .. } if from.len() == 12));
+        std::assert_matches!(shape(Kind::OneWay, 25), Shape::OneWay { from, .. } if from.len() == 12);
     }
 
     #[test]
