@@ -172,6 +172,8 @@ impl ExplainedRun {
         let suggested = BTreeSet::from_iter((0..nodes.count).flat_map(links_of));
         let used = BTreeSet::from_iter(values.links().map(undirected));
         let share = used.len() as f64 / suggested.len() as f64;
-        self.options.nodes.bin.is_some() && used.is_subset(&suggested) && share >= MIN_LINKS_USED
+        self.options.nodes.bin.needs_topology()
+            && used.is_subset(&suggested)
+            && share >= MIN_LINKS_USED
     }
 }

@@ -153,7 +153,7 @@ fn with_messages(count: f64, options: &Options) -> Result<RunResult, Failure> {
 fn parse(args: &str) -> Challenges {
     // An absolute path comes last, and may contain spaces.
     if let Some((others, path)) = args.split_once(" --bin /") {
-        let bin = Choice::Program(Program::resolve(format!("/{path}")));
+        let bin = Choice::Named(Program::resolve(format!("/{path}")).into());
         return Challenges {
             bin,
             ..parse(others)
@@ -224,7 +224,7 @@ fn by_default_the_star_takes_challenge_3_also_in_a_rerun() {
     let (text, _) = print_scoreboard(&challenges, None, &mut |run| {
         let options = run.options(&challenges).unwrap();
         let star = run.id.starts_with('3').then(Program::built_in_star);
-        assert_eq!(options.nodes.bin, star, "in {}", run.id);
+        assert_eq!(options.nodes.bin.program(), star.as_ref(), "in {}", run.id);
 
         let result = with_messages(25.0, &options).map(Into::into);
         Summary::new(&result, notes_width(run.id))
@@ -282,7 +282,7 @@ fn a_challenge_without_a_program_is_skipped_unless_chosen() {
         }
         let with_dir = |args: &str| format!("{args} --bin {}", dir.display());
         let text = scoreboard(&with_dir(""), |options| {
-            let name = options.nodes.bin.as_ref().unwrap().file_stem().unwrap();
+            let name = options.nodes.bin.path().file_stem().unwrap();
             let directory = format!("challenges/{}", name.display());
             options.directory().assert_starts_with(&directory);
             result(options)

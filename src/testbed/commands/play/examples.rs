@@ -3,7 +3,8 @@
 use hubcast::workload::Name;
 
 use crate::explain::transcript::star;
-use crate::nodes::program::{Kind, Program};
+use crate::nodes::program::Kind;
+use crate::nodes::tested::TestedNode;
 use crate::report::page::{list, strings};
 
 /// Pairs a title with the contents of a story file, given by its path from the repository root. The
@@ -94,11 +95,11 @@ const FOR_LOG: &[(&str, &str)] = &[
     ),
 ];
 
-/// Returns the stories that suit a program for this workload, as a JSON array of titles and texts.
-pub fn as_json(program: Option<&Program>, workload: Name) -> String {
-    let (setting, examples) = match (program.map(|program| program.kind), workload) {
-        (None | Some(Kind::Hubcast), _) => ("", FOR_HUBCAST),
-        (Some(Kind::Star), Name::Broadcast) => ("", &[FOR_STAR, FOR_BROADCAST].concat()[..]),
+/// Returns the stories that suit a node for this workload, as a JSON array of titles and texts.
+pub fn as_json(node: &TestedNode, workload: Name) -> String {
+    let (setting, examples) = match (node.kind(), workload) {
+        (Kind::Hubcast, _) => ("", FOR_HUBCAST),
+        (Kind::Star, Name::Broadcast) => ("", &[FOR_STAR, FOR_BROADCAST].concat()[..]),
         (_, Name::Broadcast) => ("", FOR_BROADCAST),
         (_, Name::GCounter) => ("", FOR_COUNTER),
         // Without this setting, a story that only increments is treated as `g-counter`.

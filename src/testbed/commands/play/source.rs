@@ -3,7 +3,7 @@
 use hubcast::workload::Name;
 
 use crate::commands::bin_option;
-use crate::nodes::program::Program;
+use crate::nodes::tested::TestedNode;
 use crate::support::args::caller;
 
 /// The file that the Download button writes (`controls.js`).
@@ -21,20 +21,20 @@ pub enum Source<'a> {
 }
 
 impl Source<'_> {
-    /// The command that replays the story with `program` (`None` for hubcast), quoted for a shell
-    /// and without the testbed's name.
-    pub fn trace_command(self, program: Option<&Program>) -> String {
+    /// The command that replays the story with `node`, quoted for a shell and without the testbed's
+    /// name.
+    pub fn trace_command(self, node: &TestedNode) -> String {
         let story = match self {
             Source::BuiltIn(None) => String::new(),
             Source::BuiltIn(Some(workload)) => format!(" -w {}", workload.name()),
             Source::Playground | Source::File(_) => format!(" {}", self.quoted_file()),
         };
-        format!("trace{story}{}", bin_option(program))
+        format!("trace{story}{}", bin_option(node))
     }
 
     /// The command that continues the story in the playground, in the same form.
-    pub fn play_command(self, program: Option<&Program>) -> String {
-        format!("play --story {}{}", self.quoted_file(), bin_option(program))
+    pub fn play_command(self, node: &TestedNode) -> String {
+        format!("play --story {}{}", self.quoted_file(), bin_option(node))
     }
 
     /// Whether the user must download the story before [`Source::play_command`] works.

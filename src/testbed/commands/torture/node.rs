@@ -12,10 +12,10 @@ use hubcast::workload::Name;
 use super::plays::{Finding, Player, Symptom};
 use super::report::Report;
 use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
-use crate::commands::{handle_signals, print_error, stories::check_program};
-use crate::nodes::choice::name_node;
+use crate::commands::{handle_signals, print_error, stories::check_story};
 use crate::nodes::file_limit;
-use crate::nodes::program::{Kind, Program};
+use crate::nodes::program::Kind;
+use crate::nodes::tested::TestedNode;
 use crate::report::store;
 use crate::run::result::{Outcome, Ranking};
 use crate::support::args::caller::{self, quote_path};
@@ -33,7 +33,7 @@ struct Problem<'a> {
     finding: Finding,
 }
 
-/// Plays the workload's stories against `program`, and prints the report. Returns whether the
+/// Plays the workload's stories against `node`, and prints the report. Returns whether the
 /// program held up. One that only needs more time than a story allows counts as passing.
 ///
 /// The plays are recorded in a directory that stays locked until this function returns. The plays
@@ -43,7 +43,7 @@ struct Problem<'a> {
 ///
 /// [`Failure`] if the workload has no stories, the program cannot be started, a file cannot be
 /// written, or a signal arrives.
-pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Result<bool, Failure> {
+pub fn main(node: &TestedNode, workload: Option<Name>, is_verbose: bool) -> Result<bool, Failure> {
     let stories = workload.map_or(Vec::new(), stories::for_workload);
     let (Some(workload), Some(first)) = (workload, stories.first()) else {
         return Err(Failure::usage(
@@ -52,15 +52,15 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
     };
 
     // Before creating a directory, check that the program exists and that enough files may be open.
-    check_program(&first.parsed, Some(program))?;
-    if program.kind != Kind::Flood {
+    check_story(&first.parsed, node)?;
+    if node.kind() != Kind::Flood {
         let most_nodes = stories.iter().map(|story| story.parsed.nodes).max();
         file_limit::check_room_for(most_nodes.unwrap_or_default())?;
     }
 
     let (dir, _lock) = claim_dir(workload)?;
     let player = Player {
-        program,
+        node,
         dir: dir.join("plays"),
         repeated: Default::default(),
         unchecked: Default::default(),
@@ -68,7 +68,7 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
     player.delete_old_plays(&stories);
     handle_signals();
 
-    let report = Report::new(&stories, &dir, program, is_verbose);
+    let report = Report::new(&stories, &dir, node, is_verbose);
     torture_and_report(&player, workload, &stories, report)
 }
 
@@ -79,10 +79,10 @@ fn torture_and_report(
     stories: &[BuiltIn],
     mut report: Report<'_>,
 ) -> Result<bool, Failure> {
-    let bin = if player.program.is_installed() {
-        name_node(Some(player.program))
+    let bin = if player.node.program().is_some_and(|it| it.is_installed()) {
+        player.node.name()
     } else {
-        quote_path(player.program)
+        quote_path(player.node.path())
     };
     let count = group_seeds(stories).count();
     let intro = format!("Playing {count} {} stories against {bin}", workload.name());
@@ -319,7 +319,7 @@ mod tests {
             let finding = Finding::abort(&Failure::died(0));
             Some(Finding { symptom, ..finding })
         };
-        let program = Program::resolve("node");
+        let program = crate::nodes::program::Program::resolve("node").into();
         let replayed = |symptoms: [Symptom; 3]| {
             let mut report = Report::new(&stories, Path::new(""), &program, false);
             let failures = summarize_round(&stories[..3], symptoms.map(with).into(), &mut report);

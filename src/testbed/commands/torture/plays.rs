@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use crate::commands::stories::story_options;
 use crate::commands::{check_for_signal, job};
-use crate::nodes::program::Program;
+use crate::nodes::tested::TestedNode;
 use crate::nodes::{file_limit, locked};
 use crate::recording::cleanup;
 use crate::recording::reader::Files;
@@ -44,7 +44,7 @@ pub type Ended = BTreeMap<usize, Option<Finding>>;
 
 /// Plays stories with one program, each in a new subdirectory of `dir`.
 pub struct Player<'a> {
-    pub program: &'a Program,
+    pub node: &'a TestedNode,
     pub dir: PathBuf,
     /// For each attempt that was repeated, what happened and where its files are.
     pub repeated: Mutex<Vec<String>>,
@@ -194,8 +194,7 @@ impl Player<'_> {
         dir: &Path,
         has_begun: &Arc<AtomicBool>,
     ) -> Result<Option<Finding>, Failure> {
-        let options =
-            story_options(&story.parsed, Some(self.program), dir).map_err(Failure::usage)?;
+        let options = story_options(&story.parsed, self.node, dir).map_err(Failure::usage)?;
 
         for attempt in 1..MAX_ATTEMPTS {
             let reason_to_repeat = match self.attempt(story, &options, dir, has_begun) {
@@ -244,7 +243,7 @@ impl Player<'_> {
         let ended = if options.virtual_time {
             run_virtual(options, recording, Some(dir), progress).map(explain)
         } else {
-            let program = job::find_program(Some(self.program))?;
+            let program = job::find_program(self.node)?;
             let mut nodes = job::start_nodes(options, &program, dir)?;
             let ended = run(options, &mut nodes, recording, progress).map(explain);
             if ended.is_ok() {

@@ -103,7 +103,7 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
     let settings = settings(options)
         .into_iter()
         .map(|(name, value)| strings(&[name.into(), value]));
-    let is_other_program = options.nodes.bin.is_some();
+    let is_other_program = !options.nodes.bin.has_known_internals();
 
     vec![
         ("results", result.to_json().to_string()),
@@ -133,7 +133,7 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         ("limits", list(compared(options).iter().map(encode_limits))),
         ("limits_apply", (!limits(options).is_empty()).to_string()),
         ("foreign", is_other_program.to_string()),
-        ("program", string(&program(options))),
+        ("program", string(&options.nodes.bin.file_name())),
         ("node_count", options.nodes.count.to_string()),
         (
             "time_limit",
@@ -154,12 +154,6 @@ fn encode_kind(kind: &KindCounts) -> String {
 fn encode_limits(limits: &Limits) -> String {
     let (per_op, median, maximum) = (limits.messages_per_op, limits.median, limits.maximum);
     format!("[{},{per_op},{median},{maximum}]", string(limits.name))
-}
-
-/// The name of the program under test.
-pub fn program(options: &Options) -> String {
-    let name = options.nodes.bin.as_deref().and_then(Path::file_name);
-    name.map_or("hubcast".into(), |name| name.to_string_lossy().into_owned())
 }
 
 /// Encodes a JSON string, without control codes.

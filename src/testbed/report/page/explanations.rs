@@ -68,8 +68,7 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
     ];
 
     // The report's script finds the items in hubcast's messages by itself.
-    let is_other_program = result.options.nodes.bin.is_some();
-    if is_other_program {
+    if !result.options.nodes.bin.has_known_internals() {
         let (carriers, is_complete) = carriers(explainer.as_ref(), &run);
         members.push(("carriers", string(&pack(&carriers))));
         if !is_complete {

@@ -11,7 +11,7 @@ use crate::support::terminal::strip_controls;
 
 /// Whether a run with these options is compared with the previous one.
 fn applies_to(options: &Options) -> bool {
-    matches!(options.job, Job::Efficient | Job::Partition) && options.nodes.bin.is_some()
+    matches!(options.job, Job::Efficient | Job::Partition) && options.nodes.bin.program().is_some()
 }
 
 /// A hash that two runs share if they have the same options, however those were typed. `program`
@@ -22,9 +22,12 @@ pub fn fingerprint(options: &Options, program: Option<&Path>) -> Option<String> 
     }
 
     let mut options = options.clone();
-    let bin = options.nodes.bin.take()?;
+    let node = std::mem::take(&mut options.nodes.bin);
+    let bin = node.program()?;
     // A source is compiled into another directory each time.
-    let source = std::path::absolute(&*bin).ok().filter(|_| bin.is_source);
+    let source = std::path::absolute(node.path())
+        .ok()
+        .filter(|_| bin.is_source);
     let (kind, program) = (bin.kind, source.as_deref().or(program));
     options.output = Default::default();
     options.has_seed = false;

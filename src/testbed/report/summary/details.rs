@@ -63,7 +63,7 @@ impl ExplainedRun {
         let mut text = String::new();
 
         // Only hubcast has these types of message.
-        let is_hubcast = self.options.nodes.bin.is_none();
+        let is_hubcast = self.options.nodes.bin.has_known_internals();
         if is_hubcast {
             let server = counts.server;
             let kinds = nonzero(&[

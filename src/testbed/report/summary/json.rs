@@ -46,7 +46,7 @@ impl ExplainedRun {
         let breakdown = self.breakdown.as_ref().map(MessageBreakdown::to_json);
         let stricter = [self.unusable_replies(), self.stricter_notes()].concat();
 
-        let program = options.nodes.bin.as_ref().map(|bin| bin.to_string_lossy());
+        let program = options.nodes.bin.path().to_string_lossy();
         let mut differing = options.limit_waivers();
         differing.extend(options.load_differences().iter().map(|(name, _)| name));
 
@@ -67,7 +67,7 @@ impl ExplainedRun {
             ("consistency_models", or_null(models)),
             ("virtual", Json::Bool(options.virtual_time)),
             ("nodes", int(options.nodes.count as u64)),
-            ("program", string(program.as_deref().unwrap_or("hubcast"))),
+            ("program", string(&program)),
             ("node_args", strings(&options.nodes.args)),
             (
                 "differing_options",

@@ -28,7 +28,7 @@ impl Observations {
         Observations {
             observer: Observer::new(options.nodes.count),
             recovering: None,
-            is_enabled: options.nodes.bin.is_none() && !is_story,
+            is_enabled: options.nodes.bin.has_known_internals() && !is_story,
             is_set: entry(options.workload).is_set,
         }
     }

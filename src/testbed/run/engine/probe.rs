@@ -66,7 +66,8 @@ impl Probe<'_> {
     /// Sends `request` again. Fails only if the testbed does, as on a signal.
     fn run(mut self, request: &Request) -> Result<Probed, Failure> {
         let slot = &self.nodes[self.node];
-        if self.options.nodes.bin.is_none() || !slot.is_up() || slot.output.is_ignored() {
+        if self.options.nodes.bin.has_known_internals() || !slot.is_up() || slot.output.is_ignored()
+        {
             return Ok(Probed::Nothing);
         }
 

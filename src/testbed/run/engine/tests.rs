@@ -356,7 +356,7 @@ fn a_held_request_waits_up_to_500_ms_for_the_reply_to_topology() {
         let story = format!("nodes 1\n0 kill n0\n300 start n0\n{steps}\n4000 end");
         in_scratch_dir(|dir| {
             let program = Program::resolve("./node");
-            let options = story_options(&story.parse().unwrap(), Some(&program), dir).unwrap();
+            let options = story_options(&story.parse().unwrap(), &program.into(), dir).unwrap();
             let mut recording = Recording::create(dir).unwrap();
             recording.has_values = true;
             crate::run::run(&options, &mut nodes, recording, ProgressLine::Hidden).unwrap();

@@ -97,7 +97,7 @@ impl Transport {
             floods: Floods::new(names.clone(), options.nodes.count, options.workload),
             inboxes: names.iter().map(|_| Inbox::default()).collect(),
             has_quirks: options.has_quirks(),
-            may_flood: options.nodes.bin.is_some(),
+            may_flood: !options.nodes.bin.has_known_internals(),
             dropped: Vec::new(),
             nodes: options.nodes.count,
             indices: names.iter().cloned().zip(0..).collect(),

@@ -62,8 +62,7 @@ impl Options {
     /// tests somebody else's node. `--nemesis-kind` can select the others.
     pub fn has_jepsens_partitions(&self) -> bool {
         let mimics_maelstrom = matches!(self.job, Job::Test | Job::Challenge(_));
-        let is_users_node = || self.nodes.bin.as_ref().is_some_and(|it| !it.is_ours());
-        self.faults.kind.is_none() && (mimics_maelstrom || is_users_node())
+        self.faults.kind.is_none() && (mimics_maelstrom || !self.nodes.bin.is_ours())
     }
 
     /// The types of fault for which the seed is picked, so that they hit something. `test` does

@@ -7,6 +7,7 @@ use hubcast::tree;
 
 use super::{Concurrency, Job, Options, node_config};
 use crate::nodes::stalls;
+use crate::nodes::tested::TestedNode;
 use crate::world::network::{Distribution, NetworkConfig};
 
 /// Until it has measured the network, the hub batches for the target divided by this. It is a copy
@@ -98,11 +99,11 @@ impl Options {
     pub fn is_tuned(&self) -> bool {
         let defaults = Options::new(Job::Efficient);
         let has_node_settings = match self.nodes.bin {
-            None => node_config(&self.nodes.args).is_ok_and(|config| {
+            TestedNode::Full => node_config(&self.nodes.args).is_ok_and(|config| {
                 let default = Config::default();
                 (config.latency_target, config.hubs) != (default.latency_target, default.hubs)
             }),
-            Some(_) => !self.nodes.args.is_empty(),
+            TestedNode::Program(_) => !self.nodes.args.is_empty(),
         };
         has_node_settings
             || self.nodes.count != defaults.nodes.count
@@ -120,7 +121,7 @@ impl Options {
     /// Returns the time within which hubcast aims to get each value to all nodes, and the limits
     /// that the run checks for it. `None` for programs other than hubcast.
     pub fn latency_target(&self) -> Option<LatencyTarget> {
-        if self.nodes.bin.is_some() {
+        if !self.nodes.bin.has_known_internals() {
             return None;
         }
         let within = node_config(&self.nodes.args).ok()?.latency_target;

@@ -239,7 +239,7 @@ fn unchecked_copies_get_a_warning_if_messages_were_dropped() {
     screen(&run).assert_lacks("--strict");
 
     // Only a user's node runs without the strict rules.
-    run.result.options.nodes.bin = Some(Program::resolve("./node"));
+    run.result.options.nodes.bin = Program::resolve("./node").into();
     run.result.verdict.final_readers = None;
     screen(&run).assert_contains_all(&["copies agree", "add --strict"]);
     run.result.options.job = Job::Challenge("6c");
