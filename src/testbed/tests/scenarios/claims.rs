@@ -108,7 +108,9 @@ fn true_claims_have_the_words_that_these_tests_look_for() {
     efficient.result.messages_per_op = Some(34.0);
     efficient.verdict_line().assert_contains(MISSES);
 
-    let killed = run("test -w broadcast --nemesis kill --node-count 3 --rate 5 --time-limit 20");
+    let killed = run(
+        "test -w broadcast --bin hubcast --nemesis kill --node-count 3 --rate 5 --time-limit 20",
+    );
     let verdict = killed.verdict_line();
     let (_, faults) = verdict.split_once(DESPITE).expect(&verdict);
     faults.assert_contains(KILL);
@@ -120,7 +122,7 @@ fn another_load_is_told_what_the_challenges_need() {
     for (command, label) in [
         ("efficient --bin flood", "PASS"),
         ("test -w broadcast --latency 100 --bin star", "PASS"),
-        ("efficient --within-ms 9000", "FAIL"),
+        ("efficient --bin hubcast --within-ms 9000", "FAIL"),
     ] {
         let run = run(&format!("{command} {SMALL}"));
         let verdict = run.verdict_line();
@@ -185,7 +187,7 @@ fn a_partition_that_cuts_no_link_is_not_counted() {
 fn a_kill_before_the_first_write_is_not_counted() {
     for workload in ["broadcast", "unique-ids", "txn-rw-register"] {
         let run = run(&format!(
-            "test -w {workload} --nemesis kill {SMALL} --seed 1"
+            "test -w {workload} --bin hubcast --nemesis kill {SMALL} --seed 1"
         ));
         assert!(run.exits_successfully() && run.counts.faults.len() == 1);
         run.verdict_line().assert_lacks(DESPITE);
@@ -195,7 +197,7 @@ fn a_kill_before_the_first_write_is_not_counted() {
 
 #[test]
 fn the_default_seed_has_a_kill_that_hits() {
-    let args = "--nemesis kill --node-count 3 --rate 5 --time-limit 20";
+    let args = "--bin hubcast --nemesis kill --node-count 3 --rate 5 --time-limit 20";
     assert!(run(&format!("test -w broadcast {args} --bin flood")).fails());
 
     for workload in ["echo", "g-counter", "txn-rw-register"] {

@@ -60,7 +60,7 @@ fn a_run_that_meets_one_challenge_says_so() {
 
 #[test]
 fn a_hubs_batches_do_not_count_as_time_on_the_wire() {
-    let run = run_edited("--within-ms 4000 --time-limit 8", |_| ());
+    let run = run_edited("--bin hubcast --within-ms 4000 --time-limit 8", |_| ());
     let latency = &run.missed_limits[0];
     latency.assert_contains_all(&["2 hops", "200 ms on the wire", "mostly in n0"]);
     latency.assert_lacks("Reads went on");

@@ -174,7 +174,10 @@ fn the_last_partition_cuts_off_only_our_own_nodes_hub() {
     assert_eq!(kind("--bin hubcast --nemesis-kind one-way"), Kind::OneWay);
     assert_eq!(kind("--bin /bin/cat --node-count 3"), Kind::One);
 
-    for (job, args) in [(Job::Test, TEST), (Job::Partition, "--nemesis kill")] {
+    for (job, args) in [
+        (Job::Test, TEST),
+        (Job::Partition, "--bin hubcast --nemesis kill"),
+    ] {
         assert!(parse(job, args).plan_last_partition().is_none(), "{args}");
     }
 }
