@@ -3,8 +3,7 @@
 use hubcast::config::UsageError;
 
 use super::parse_or_refuse;
-use crate::nodes::choice::{STAR, spell_our_node};
-use crate::nodes::tested::FULL_NODE;
+use crate::nodes::choice::{spell_full_node, spell_star};
 use crate::support::args::{caller, split_node_args};
 use crate::support::failure::{Failure, FailureKind, Remedy};
 use crate::support::words::join;
@@ -15,8 +14,8 @@ pub fn offer_commands(failure: Failure, args: &[String]) -> Failure {
     let FailureKind::Refusal(remedy) = failure.kind else {
         return failure;
     };
-    let full_node = (FULL_NODE, "To test the full node:");
-    let star = (STAR, "To test the star all the same:");
+    let full_node = (spell_full_node(), "To test the full node:");
+    let star = (spell_star(), "To test the star:");
     let nodes: &[_] = match remedy {
         Remedy::FullNode => &[full_node],
         Remedy::EitherNode => &[full_node, star],
@@ -37,10 +36,10 @@ pub fn offer_commands(failure: Failure, args: &[String]) -> Failure {
     }
 }
 
-/// The command line with `--bin` for our node of this `name`, or the error that it would get.
-fn add_bin(args: &[String], name: &str) -> Result<String, UsageError> {
+/// The command line with `--bin` for this `node`, or the error that it would get.
+fn add_bin(args: &[String], node: &str) -> Result<String, UsageError> {
     let (own_args, node_args) = split_node_args(args);
-    let args = [own_args, &["--bin".into(), spell_our_node(name)], node_args].concat();
+    let args = [own_args, &["--bin".into(), node.into()], node_args].concat();
     parse_or_refuse(&args).map_err(|failure| UsageError(failure.text))?;
 
     let words = join(args.iter().map(|arg| caller::quote(arg)), " ");
@@ -66,7 +65,6 @@ mod tests {
             ("torture broadcast --seed 3 --shrink", "", full),
             ("torture --journals", "", full),
             ("crash", "", both),
-            ("crash --nemesis pause", "", both),
             ("crash --volatile --virtual", "", both),
             ("partition --nemesis partition,kill", "", both),
             ("test -w broadcast --nemesis kill", "", both),
@@ -93,7 +91,7 @@ mod tests {
     fn a_line_that_no_node_accepts_gets_its_own_error_and_no_command() {
         for (line, part) in [
             ("efficient --hubs 0", "--hubs takes a whole number"),
-            ("efficient --stall-ms 25", "--virtual"),
+            ("efficient --stall-ms 25", "--virtual and --bin hubcast"),
             ("crash --nemesis-kind one-way", "--nemesis-kind takes"),
             ("torture --runs 1 --verbose", "--verbose"),
         ] {

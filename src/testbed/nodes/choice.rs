@@ -16,7 +16,7 @@ use crate::support::args::caller;
 use crate::support::failure::{Failure, Remedy};
 
 /// The star's name, for `--bin`.
-pub const STAR: &str = "star";
+const STAR: &str = "star";
 
 /// The star's source, from the root of a clone or of the project that `examples` writes.
 const STAR_SOURCE: &str = "src/star.rs";
@@ -39,7 +39,7 @@ impl Choice {
     /// [`UsageError`] if it names a source that is missing or cannot be compiled.
     pub fn parse(typed: &str) -> Result<Choice, UsageError> {
         Ok(Choice::Named(match typed {
-            FULL_NODE if program::names_our_node(typed) => TestedNode::Full,
+            _ if typed == spell_full_node() => TestedNode::Full,
             STAR if program::names_our_node(typed) => find_star()?.into(),
             _ => Program::identify(typed)?.into(),
         }))
@@ -89,46 +89,45 @@ impl Choice {
     }
 }
 
-/// The value of `--bin` for our node of this `name`, which a file of the user's may hide.
-pub fn spell_our_node(name: &str) -> String {
-    let path = match name {
-        _ if program::names_our_node(name) => None,
-        STAR => find_star().ok().map(|star| star.option_value()),
-        _ => caller::own_program(name).ok(),
-    };
-    path.map_or(name.into(), |path| path.to_string_lossy().into_owned())
+/// The value of `--bin` for the full node: its name, or its path if a file of the user's hides that.
+pub fn spell_full_node() -> String {
+    let path = caller::own_program(FULL_NODE).ok();
+    let path = path.filter(|_| !program::names_our_node(FULL_NODE));
+    path.map_or(FULL_NODE.into(), |path| path.display().to_string())
+}
+
+/// The same for the star.
+pub fn spell_star() -> String {
+    let star = (!program::names_our_node(STAR)).then(find_star);
+    let path = star.and_then(Result::ok).map(|star| star.option_value());
+    path.map_or(STAR.into(), |path| path.display().to_string())
 }
 
 /// The star that the user means. A clone's `run.sh` has just built it, next to the testbed. An
 /// installed star has none of the user's edits, so it gives way to the copy in their project.
 fn find_star() -> Result<Program, UsageError> {
     let here = caller::project_dir();
-    let is_clone = || caller::is_hubcast() && builds_star(&read_manifest(here));
+    let clone = || (caller::is_hubcast() && builds_star(here)).then(|| here.into());
 
-    match find_star_project().or_else(|| is_clone().then(|| here.into())) {
+    match find_star_project().or_else(clone) {
         Some(root) => Program::identify(root.join(STAR_SOURCE)),
         None => Ok(Program::built_in_star()),
     }
 }
 
-/// The root of the project that `examples` has written, if an installed `hubcast` runs inside it.
-/// As for cargo, the nearest manifest counts.
+/// The root of the project that `examples` has written, if the command runs inside it. Unlike a
+/// clone, that project has no testbed.
 fn find_star_project() -> Option<PathBuf> {
     let start = caller::project_dir();
     let depth = start.join(".").canonicalize().ok()?.ancestors().count();
     let mut dirs = (0..depth).map(|steps| start.join("../".repeat(steps)));
-    let root = dirs.find(|dir| dir.join("Cargo.toml").is_file())?;
 
-    let manifest = read_manifest(&root);
-    let is_clone = manifest.contains(&format!("name = \"{FULL_NODE}\""));
-    (caller::is_hubcast() && builds_star(&manifest) && !is_clone).then_some(root)
+    let root = dirs.find(|dir| builds_star(dir))?;
+    (!root.join("src/testbed").is_dir()).then_some(root)
 }
 
-fn read_manifest(dir: &Path) -> String {
-    std::fs::read_to_string(dir.join("Cargo.toml")).unwrap_or_default()
-}
-
-/// Whether a cargo project has a star. Its manifest says so, however the star is edited.
-fn builds_star(manifest: &str) -> bool {
-    manifest.contains(&format!("\"{STAR_SOURCE}\""))
+/// Whether the cargo project in `dir` has a star. Its manifest says so, however the star is edited.
+fn builds_star(dir: &Path) -> bool {
+    let manifest = std::fs::read_to_string(dir.join("Cargo.toml"));
+    manifest.is_ok_and(|text| text.contains(STAR_SOURCE))
 }
