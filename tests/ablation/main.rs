@@ -9,7 +9,6 @@ mod runs;
 mod table;
 
 use std::path::Path;
-use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
@@ -39,7 +38,10 @@ fn measure_row(copy: &Copy) -> Vec<Cell> {
         .flat_map(|group| group.measure(copy, &testbed))
         .collect();
     let first_failure = copy.torture_test(&testbed, TORTURE_RUNS);
-    let passed = first_failure.map_or(TORTURE_RUNS, |(run, _)| run.saturating_sub(1));
+    let passed = match first_failure.unwrap_or_else(|error| panic!("{error}")) {
+        Some(failure) => failure.run.map_or(0, |run| run - 1),
+        None => TORTURE_RUNS,
+    };
     cells.push(Cell {
         value: Some(f64::from(passed)),
         is_invalid: false,
@@ -61,8 +63,8 @@ impl Group {
             let mut args: Vec<&str> = self.args.split(' ').collect();
             let seed = seed.to_string();
             args.splice(1..1, ["--bin", "hubcast", "--virtual", "--seed", &seed]);
-            let mut command = Command::new(testbed);
-            command.args(args).current_dir(&copy.dir).output().unwrap();
+            let output = copy.run_testbed(testbed, &args);
+            output.unwrap_or_else(|error| panic!("{error}"));
             let text = std::fs::read(&results).unwrap_or_default();
             let json = Json::parse(&text).unwrap_or(Json::Null);
             is_invalid |= json.get("valid") != Some(&Json::Bool(true));

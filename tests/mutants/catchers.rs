@@ -8,7 +8,7 @@ use std::process::Stdio;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-use crate::patched::{Copy, Patch};
+use crate::patched::{Copy, Patch, TortureFailure, USAGE_ERROR};
 
 /// A mutant must fail within this many torture runs.
 const TORTURE_RUNS: u32 = 2000;
@@ -28,7 +28,7 @@ pub enum Catcher {
 }
 
 /// Which of a binary's tests run, and on which build.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tier {
     /// Those of `./run.sh test`. They catch most mutants, and their build is much shorter.
     Everyday,
@@ -37,12 +37,13 @@ pub enum Tier {
 }
 
 /// The failure that exposed a mutant.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Catch {
-    /// A test in this binary failed. The name is `None` if the whole process crashed.
-    Test(&'static [&'static str], Tier, Option<String>),
-    /// The number of the torture run that failed, and why.
-    Torture(u32, String),
+    /// This test of this binary failed.
+    Test(&'static [&'static str], Tier, String),
+    /// The whole process crashed while it ran these tests.
+    Crash(&'static [&'static str], Tier, Vec<String>),
+    Torture(TortureFailure),
 }
 
 /// The first failure, if any. An error means the tests were inconclusive.
@@ -69,12 +70,23 @@ impl Catch {
     /// Reruns the test. It must pass without the mutant, or its failure proved nothing.
     pub fn rerun(&self, copy: &Copy) -> TestResult {
         match self {
-            Catch::Test(target, tier, Some(name)) => {
+            Catch::Test(target, tier, name) => {
                 let binary = build(copy, target, *tier)?;
-                first_failure(copy, target, *tier, &binary, &[name])
+                first_failure(copy, target, *tier, &binary, std::slice::from_ref(name))
             }
-            Catch::Test(.., None) => Ok(None),
-            Catch::Torture(run, _) => run_torture_test(copy, *run),
+            Catch::Crash(target, tier, names) => {
+                let binary = build(copy, target, *tier)?;
+                first_failure(copy, target, *tier, &binary, names)
+            }
+            Catch::Torture(failure) => run_torture_test(copy, count_runs(failure)),
+        }
+    }
+
+    /// How many torture runs [`Catch::rerun`] takes, or `None` if it runs tests.
+    pub fn torture_runs(&self) -> Option<u32> {
+        match self {
+            Catch::Test(..) | Catch::Crash(..) => None,
+            Catch::Torture(failure) => Some(count_runs(failure)),
         }
     }
 }
@@ -82,16 +94,24 @@ impl Catch {
 impl std::fmt::Display for Catch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Catch::Test(.., Some(name)) => write!(f, "test {name}"),
-            Catch::Test(.., None) => write!(f, "a test that ends the process"),
-            Catch::Torture(run, reason) => write!(f, "run {run:>4}  {reason:.60}"),
+            Catch::Test(.., name) => write!(f, "test {name}"),
+            Catch::Crash(..) => write!(f, "a test that ends the process"),
+            Catch::Torture(TortureFailure { run, reason }) => match run {
+                Some(run) => write!(f, "run {run:>4}  {reason:.60}"),
+                None => write!(f, "a run that ends the process, {reason}"),
+            },
         }
     }
 }
 
+/// How many runs it takes to reach a failure. A crash may have happened in any of them.
+fn count_runs(failure: &TortureFailure) -> u32 {
+    failure.run.unwrap_or(TORTURE_RUNS)
+}
+
 fn run_torture_test(copy: &Copy, runs: u32) -> TestResult {
-    let failure = copy.torture_test(&copy.testbed()?, runs);
-    Ok(failure.map(|(run, reason)| Catch::Torture(run, reason)))
+    let failure = copy.torture_test(&copy.testbed()?, runs)?;
+    Ok(failure.map(Catch::Torture))
 }
 
 fn build(copy: &Copy, target: &[&str], tier: Tier) -> Result<PathBuf, String> {
@@ -133,13 +153,13 @@ fn run_tests(
     }
 
     let ignored = list(&["--list", "--ignored"]);
-    let mut groups: BTreeMap<_, Vec<&String>> = BTreeMap::new();
+    let mut groups: BTreeMap<_, Vec<String>> = BTreeMap::new();
     for name in all
-        .iter()
+        .into_iter()
         .filter(|name| tier == Tier::All || !ignored.contains(name))
     {
         let is_slow = SLOW_MODULES.iter().any(|module| name.contains(module));
-        let rank = (is_slow, Reverse(shared_modules(mutant.file, name)));
+        let rank = (is_slow, Reverse(shared_modules(mutant.file, &name)));
         groups.entry(rank).or_default().push(name);
     }
     groups
@@ -159,13 +179,13 @@ fn shared_modules(file: &str, test: &str) -> usize {
         .count()
 }
 
-/// Runs the named tests until one fails.
-fn first_failure(
+/// Runs the named tests until one fails. It is an error if the binary does not start them all.
+pub fn first_failure(
     copy: &Copy,
     target: &'static [&'static str],
     tier: Tier,
     binary: &Path,
-    names: &[&String],
+    names: &[String],
 ) -> TestResult {
     let mut command = copy.run(binary);
     command.args(["--include-ignored", "--exact"]).args(names);
@@ -180,17 +200,22 @@ fn first_failure(
         let mut lines = stdout.lines().map_while(Result::ok);
         lines.try_for_each(|line| sender.send(line))
     });
+
+    let mut has_started = false;
     let outcome = loop {
         match lines.recv_timeout(TIMEOUT) {
             Ok(line) if line.starts_with("test ") && line.ends_with(" ... FAILED") => {
-                let name = line.split(' ').nth(1).map(str::to_owned);
+                let name = line.split(' ').nth(1).unwrap().to_owned();
                 break Ok(Some(Catch::Test(target, tier, name)));
             }
-            Ok(_) => {}
+            Ok(line) => has_started |= line.starts_with(&format!("running {} test", names.len())),
             Err(RecvTimeoutError::Timeout) => break Err("the tests hang".to_owned()),
             Err(RecvTimeoutError::Disconnected) => {
-                let has_passed = child.wait().unwrap().success();
-                return Ok((!has_passed).then_some(Catch::Test(target, tier, None)));
+                let status = child.wait().unwrap();
+                if !has_started || status.code() == Some(USAGE_ERROR) {
+                    return Err(format!("the tests in {target:?} did not run ({status})"));
+                }
+                return Ok((!status.success()).then(|| Catch::Crash(target, tier, names.to_vec())));
             }
         }
     };

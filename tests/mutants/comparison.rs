@@ -1,8 +1,6 @@
 //! Compares a mutant with the original. Some mutants have a command that shows their effect;
 //! `./run.sh mutants` runs it on both versions and prints the lines that differ.
 
-use std::process::Command;
-
 use crate::patched::{self, Copy, Patch};
 
 /// A mutant's name, and a command that shows its effect, without `./run.sh`. A name that starts
@@ -14,7 +12,7 @@ pub const DEMOS: &[(&str, &str)] = &[
     ),
     (
         "nodes send values back to their sender",
-        "efficient --virtual -- --within-ms 0",
+        "efficient --virtual --bin hubcast -- --within-ms 0",
     ),
     (
         "star: the hub does not collect values",
@@ -44,7 +42,7 @@ pub const DEMOS: &[(&str, &str)] = &[
     ),
     (
         "the children ignore the timetable",
-        "efficient --virtual -- --within-ms 1700",
+        "efficient --virtual --bin hubcast -- --within-ms 1700",
     ),
     (
         "a hole counts as received",
@@ -76,7 +74,7 @@ pub const DEMOS: &[(&str, &str)] = &[
     ),
     (
         "replies are sent before the sync",
-        "torture --runs 200 --seed 1",
+        "torture --bin hubcast --runs 200 --seed 1",
     ),
     (
         "a merge adds two counters instead of taking the maximum",
@@ -100,7 +98,7 @@ pub const DEMOS: &[(&str, &str)] = &[
     ),
     (
         "an ack counts one item too many",
-        "torture --runs 200 --seed 1",
+        "torture --bin hubcast --runs 200 --seed 1",
     ),
 ];
 
@@ -137,14 +135,9 @@ pub fn print_comparison(copy: &Copy, mutant: &Patch) {
         stepper.expect("the star should compile");
         let testbed = copy.testbed().expect("the testbed should compile");
         let run = |command: &&str| {
-            let mut testbed = Command::new(&testbed);
-            let args = command.split_whitespace();
-            let output = testbed.args(args).current_dir(&copy.dir).output().unwrap();
-            let errors = String::from_utf8_lossy(&output.stderr);
-            assert!(
-                !output.stdout.is_empty(),
-                "{command} printed nothing: {errors}"
-            );
+            let args = Vec::from_iter(command.split_whitespace());
+            let output = copy.run_testbed(&testbed, &args);
+            let output = output.unwrap_or_else(|error| panic!("{error}"));
             String::from_utf8_lossy_owned(output.stdout)
         };
         commands.iter().map(run).collect()

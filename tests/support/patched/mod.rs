@@ -7,12 +7,15 @@ mod mechanisms;
 pub use mechanisms::MECHANISMS;
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 
 use hubcast::json::Json;
 
 /// The memory limit for a patched program, in KiB. The compiler needs less than half of it.
 const MAX_MEMORY: u64 = 8_000_000;
+
+/// The exit status of a command that was rejected, and so has tested nothing.
+pub const USAGE_ERROR: i32 = 2;
 
 /// A change to one place in the source.
 pub struct Patch {
@@ -51,6 +54,25 @@ pub fn selected<T>(
     }
     all.into_iter()
         .filter(move |item| patch(item).name.contains(&part))
+}
+
+/// How a torture test failed.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TortureFailure {
+    /// The first run that failed, counting from 1. `None` if a signal ended the whole process.
+    pub run: Option<u32>,
+    pub reason: String,
+}
+
+impl TortureFailure {
+    /// Parses a verdict such as `FAIL: run 7 of 2000, seed 7: at 1.2 s: why`.
+    fn parse(line: &str) -> Option<TortureFailure> {
+        let (run, _) = line.strip_prefix("FAIL: run ")?.split_once(' ')?;
+        Some(TortureFailure {
+            run: Some(run.parse().ok()?),
+            reason: line.splitn(4, ": ").last()?.to_owned(),
+        })
+    }
 }
 
 /// A copy of the source, with its own target directory.
@@ -127,23 +149,46 @@ impl Copy {
         self.build(&["build", "--bin", "testbed"])
     }
 
-    /// Runs the torture test `runs` times. Returns the first failing run's number and reason.
-    pub fn torture_test(&self, testbed: &Path, runs: u32) -> Option<(u32, String)> {
-        let mut command = self.run(testbed);
-        command.args(["torture", "--runs", &runs.to_string(), "--seed", "1"]);
-        let output = command.output().unwrap();
-        // "FAIL: run 7 of 2000, seed 7: at 1.2 s: why"
-        let report = String::from_utf8_lossy(&output.stdout);
-        let verdict = report.lines().find(|line| line.starts_with("FAIL"));
-        let first = verdict.unwrap_or_default();
-        let run = first
-            .split_whitespace()
-            .nth(2)
-            .and_then(|run| run.parse().ok())
-            .unwrap_or(0);
-        let reason = first.splitn(4, ": ").last().unwrap_or_default();
-        (!output.status.success()).then(|| (run, reason.to_owned()))
+    /// Runs `testbed ARGS`. A command that is rejected, or stops before it names its node, is an
+    /// error, because it says nothing about the patch.
+    pub fn run_testbed(&self, testbed: &Path, args: &[&str]) -> Result<Output, String> {
+        let output = self.run(testbed).args(args).output().unwrap();
+        if output.status.code() == Some(USAGE_ERROR) || output.stdout.is_empty() {
+            let command = args.join(" ");
+            return Err(format!("`{command}` tested nothing {}", describe(&output)));
+        }
+        Ok(output)
     }
+
+    /// Gives the full node `runs` torture runs. Returns the first failure, or an error if there is
+    /// no verdict.
+    pub fn torture_test(
+        &self,
+        testbed: &Path,
+        runs: u32,
+    ) -> Result<Option<TortureFailure>, String> {
+        let args = format!("torture --bin hubcast --runs {runs} --seed 1");
+        let output = self.run_testbed(testbed, &Vec::from_iter(args.split(' ')))?;
+
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let failure = stdout.lines().find_map(TortureFailure::parse);
+        match output.status.code() {
+            Some(0) if stdout.contains("\nPASS: ") => Ok(None),
+            Some(1) if failure.is_some() => Ok(failure),
+            // A bug may overflow the stack, or use up the memory.
+            None => Ok(Some(TortureFailure {
+                run: None,
+                reason: output.status.to_string(),
+            })),
+            Some(_) => Err(format!("`{args}` gave no verdict {}", describe(&output))),
+        }
+    }
+}
+
+/// A process's exit status and errors, for the end of a sentence.
+fn describe(output: &Output) -> String {
+    let errors = String::from_utf8_lossy(&output.stderr);
+    format!("({}):\n{errors}", output.status)
 }
 
 fn copy_dir(from: &Path, to: &Path) {
