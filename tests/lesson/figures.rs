@@ -51,7 +51,7 @@ fn three_nodes() -> Vec<Figure> {
 
     // Only hubcast has a latency target.
     let row = "`--within-ms 1700`";
-    let args = "efficient --virtual -- --within-ms 1700";
+    let args = "efficient --virtual --bin hubcast -- --within-ms 1700";
     figures.push(Figure::new(row, "full node", args, cost));
     figures
 }
@@ -84,11 +84,11 @@ fn replicated_log() -> Vec<Figure> {
     figures
 }
 
-/// Adds `--bin`, unless the command runs that node anyway.
+/// Adds `--bin`, unless the command runs that node anyway. `crash` always needs it.
 fn select_node(args: &str, node: &str) -> String {
     match (node, args.starts_with("crash")) {
-        ("star", false) | ("full node", true) => args.to_owned(),
-        ("full node", false) => format!("{args} --bin hubcast"),
+        ("star", false) => args.to_owned(),
+        ("full node", _) => format!("{args} --bin hubcast"),
         _ => format!("{args} --bin {node}"),
     }
 }

@@ -98,7 +98,10 @@ fn the_parts_of_a_total_add_up_to_it() {
         "kafka",
     ] {
         let options = "--virtual --node-count 3 --time-limit 3 --nemesis kill --nemesis-interval 1";
-        page.open("totals", &format!("workload {workload} {options} --seed 1"));
+        page.open(
+            "totals",
+            &format!("workload {workload} --bin hubcast {options} --seed 1"),
+        );
         page.check_none(
             &format!("{workload}: the operations and the messages add up"),
             r"all('#counts dd').slice(0, 2).map(each => each.textContent).filter(text => {

@@ -142,7 +142,7 @@ mkdir -p "$data"; echo value > "$data/n0.journal""#;
     let script = write_bin(name, &format!("{node}{MAELSTROM}"));
     let directory = empty_dir(name);
     for _ in 0..2 {
-        let mut command = testbed(&directory, "crash --maelstrom");
+        let mut command = testbed(&directory, "crash --maelstrom --bin hubcast");
         run_command(0, command.env("MAELSTROM", &script));
         let journal = read("maelstrom-journals/target/runs/maelstrom/node-files/data/n0.journal");
         assert!(!journal.is_empty());

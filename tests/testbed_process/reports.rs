@@ -148,7 +148,7 @@ fn counts_values_that_spread_within_a_long_partition() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn crash_loses_values_only_without_journals() {
-    let stdout = run(0, "crash", "crash --virtual").stdout;
+    let stdout = run(0, "crash", "crash --virtual --bin hubcast").stdout;
     stdout.assert_contains("\nPASS: no values lost");
     for fault in ["\nkill ", "\npause ", "\npartition "] {
         assert!(
@@ -158,14 +158,15 @@ fn crash_loses_values_only_without_journals() {
     }
     let results = read("crash/target/runs/crash/results.json");
     results.assert_contains(r#"{"fault":"kill","nodes":["#);
-    let stdout = run(1, "volatile", "crash --virtual --volatile --seed 2").stdout;
+    let args = "crash --virtual --bin hubcast --volatile --seed 2";
+    let stdout = run(1, "volatile", args).stdout;
     stdout.assert_contains("values were lost: ");
 }
 
 #[test]
 fn real_nodes_survive_kills_and_pauses() {
     let args = "crash --node-count 3 --time-limit 4 --latency 10 --quiet 4 --nemesis kill,pause \
-                --nemesis-interval 0.4";
+                --nemesis-interval 0.4 --bin hubcast";
     run(0, "killed", args);
     let read = |name: &str| read(&format!("killed/target/runs/crash/{name}"));
     assert!(!read("node-files/data/n2.journal").is_empty());
@@ -200,7 +201,7 @@ fn reports_fit_80_columns() {
         stdout.assert_each_line(|line| line.chars().count() <= 80 || line.starts_with("trace: "));
     };
     check(0, "efficient --verbose --time-limit 3 --bin hubcast");
-    check(0, "crash --verbose --nemesis-interval 8");
+    check(0, "crash --verbose --nemesis-interval 8 --bin hubcast");
     check(0, "workload kafka --verbose");
     check(1, "efficient --time-limit 3 --bin flood");
     check(1, "test -w broadcast --bin flood --nemesis partition");

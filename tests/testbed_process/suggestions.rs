@@ -103,7 +103,8 @@ fn the_commands_in_usage_errors_work() {
         let help = user.follow(0, &user.run(2, "jump"), "help");
         help.assert_contains("<command>");
 
-        let help = user.follow(0, &user.run(2, "efficient -- --version"), "help node");
+        let screen = user.run(2, "efficient --bin hubcast -- --version");
+        let help = user.follow(0, &screen, "help node");
         help.assert_contains("--within-ms");
 
         user.follow(0, &user.run(2, "examples"), "examples");

@@ -8,7 +8,8 @@ const BRIEF: &str = "efficient --virtual --time-limit 1 --node-count 2 --bin hub
 fn bad_usage_exits_with_status_2_and_lists_the_valid_values() {
     let error = |args| run(2, "usage", args).stderr;
     error("efficient --loss 7").assert_contains("--loss takes a number from 0 to 1");
-    error("efficient -- --within-ms x").assert_contains("--within-ms takes a whole number");
+    error("efficient --bin hubcast -- --within-ms x")
+        .assert_contains("--within-ms takes a whole number");
     error("fly").assert_contains("unknown command 'fly'");
     error("workload fly").assert_contains("unknown workload 'fly'; choose from broadcast, echo");
     let help = |args| run(0, "usage", args).stdout;
@@ -87,7 +88,7 @@ fn a_concurrent_run_is_rejected_and_a_killed_run_leaves_no_lock() {
 #[test]
 fn suggested_commands_are_quoted() {
     let stderr = run_command(2, hubcast(&["--data-dir", "my data", "crash"])).stderr;
-    stderr.assert_ends_with(": hubcast crash --data-dir 'my data'\n");
+    stderr.assert_ends_with(": hubcast crash --bin hubcast --data-dir 'my data'\n");
 
     let dir = empty_dir("quoted");
     write_script(&dir.join("Al's node"), "");
@@ -99,5 +100,5 @@ fn suggested_commands_are_quoted() {
 fn suggests_moving_a_node_option_after_the_command() {
     let command = hubcast(&["--data-dir", "test", "efficient", "--virtual"]);
     let stderr = run_command(2, command).stderr;
-    stderr.assert_ends_with(": hubcast efficient --virtual --data-dir test\n");
+    stderr.assert_ends_with(": hubcast efficient --virtual --bin hubcast --data-dir test\n");
 }

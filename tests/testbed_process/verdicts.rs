@@ -96,7 +96,8 @@ fn every_command_states_one_verdict_in_every_place() {
     });
 
     // A missed limit fails a valid run, and too few successes make it invalid.
-    let too_slow = "efficient --virtual --node-count 5 --rate 5 --time-limit 3 --within-ms 5000";
+    let too_slow = "efficient --virtual --node-count 5 --rate 5 --time-limit 3 --bin hubcast \
+                    --within-ms 5000";
     check("verdicts-limit", too_slow, Some("latest"), "FAIL", true);
     let paused = "test -w broadcast --virtual --bin star --nemesis pause --availability total \
                   --time-limit 30 --node-count 3";

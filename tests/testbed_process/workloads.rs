@@ -40,7 +40,7 @@ fn every_workload_passes_with_partitions_kills_and_pauses() {
     for (workload, _) in hubcast::workload::Name::ALL {
         let args = format!(
             "workload {workload} --virtual --node-count 5 --nemesis partition,kill,pause \
-             --nemesis-interval 1.5 --seed 2"
+             --nemesis-interval 1.5 --seed 2 --bin hubcast"
         );
         run(0, "every", &args);
         let path = format!("every/target/runs/workload-{workload}/results.json");

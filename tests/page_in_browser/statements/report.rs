@@ -138,7 +138,9 @@ fn draw_virtual_options(seed: u64) -> String {
         (2, 1..=3) => ("broadcast", "flood --topology total", fault),
         (2, 4) => return format!("-w broadcast --bin hubcast {LIMITED}"),
         (2, 5 | 6) => return format!("-w broadcast --bin flood --topology line {LIMITED}"),
-        (2, 8) => return format!("-w broadcast --hubs 5 --within-ms 1200 {LIMITED}"),
+        (2, 8) => {
+            return format!("-w broadcast --bin hubcast --hubs 5 --within-ms 1200 {LIMITED}");
+        }
         (2, 9) => (
             "broadcast",
             "star",
