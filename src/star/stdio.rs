@@ -183,8 +183,3 @@ fn wait_until_ready(
     }
     Ok(ready > 0)
 }
-
-/// This is not part of the protocol; a port can omit it. These bytes tell the testbed that the node
-/// waits in `poll`, so it can run in virtual time. `used` keeps the compiler from dropping them.
-#[used]
-static SIGNATURE: [u8; 23] = *b"hubcast-library-4f1c9a7";

@@ -26,10 +26,3 @@ fn star_loses_no_values_to_partitions_or_packet_loss() {
         }
     }
 }
-
-#[test]
-fn the_star_has_the_signature_that_the_testbed_looks_for() {
-    let program = std::fs::read(env!("CARGO_BIN_EXE_star")).unwrap();
-    let mut windows = program.windows(hubcast::SIGNATURE.len());
-    assert!(windows.any(|bytes| bytes == hubcast::SIGNATURE));
-}

@@ -3,7 +3,6 @@
 //! The parser accepts any valid JSON (RFC 8259) within the two limits below, unless a string holds
 //! half a surrogate pair.
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 
 /// How deep arrays and objects may nest. Each level takes room on the stack.
@@ -21,13 +20,13 @@ pub enum Json {
     Number(String),
     String(String),
     Array(Vec<Json>),
-    /// The fields, sorted by key. A `BTreeMap` would take over 600 bytes even for one field.
-    Object(Box<[(String, Json)]>),
+    /// The fields as they were written.
+    Object(Vec<(String, Json)>),
 }
 
-/// Makes a JSON string.
-pub fn string(text: &str) -> Json {
-    Json::String(text.to_owned())
+/// Prints a text as a JSON string.
+pub fn quoted(text: &str) -> impl Display {
+    fmt::from_fn(move |out| write_string(out, text))
 }
 
 /// Parses a text that holds exactly one value. An error says what is wrong, and where.
@@ -90,10 +89,9 @@ impl Parser<'_> {
         Ok(items)
     }
 
-    /// If a key occurs twice, its last value counts.
-    fn object(&mut self, depth: usize) -> Parsed<Box<[(String, Json)]>> {
+    fn object(&mut self, depth: usize) -> Parsed<Vec<(String, Json)>> {
         self.take("{");
-        let mut fields = BTreeMap::new();
+        let mut fields = Vec::new();
         while !self.take_after_spaces("}") {
             if !fields.is_empty() && !self.take(",") {
                 return Err("expected a comma or }");
@@ -102,9 +100,10 @@ impl Parser<'_> {
             if !self.take_after_spaces(":") {
                 return Err("expected a colon");
             }
-            fields.insert(key, self.value(depth)?);
+            fields.push((key, self.value(depth)?));
         }
-        Ok(fields.into_iter().collect())
+        fields.shrink_to_fit(); // Spare room would triple the size of a small object.
+        Ok(fields)
     }
 
     fn string(&mut self) -> Parsed<String> {
@@ -229,7 +228,7 @@ impl Display for Json {
             Json::Object(fields) => {
                 write!(out, "{{")?;
                 for (index, (key, value)) in fields.iter().enumerate() {
-                    write!(out, "{}{}:{value}", comma(index), string(key))?;
+                    write!(out, "{}{}:{value}", comma(index), quoted(key))?;
                 }
                 write!(out, "}}")
             }
@@ -243,12 +242,11 @@ fn is_plain(byte: u8) -> bool {
 }
 
 fn write_string(out: &mut Formatter<'_>, text: &str) -> fmt::Result {
-    if text.bytes().all(is_plain) {
-        return write!(out, "\"{text}\"");
-    }
+    let (plain, rest) = text.split_at(text.bytes().take_while(|byte| is_plain(*byte)).count());
 
     write!(out, "\"")?;
-    for character in text.chars() {
+    out.write_str(plain)?;
+    for character in rest.chars() {
         match character {
             '"' | '\\' => write!(out, "\\{character}")?,
             '\n' => write!(out, "\\n")?,
@@ -262,6 +260,11 @@ fn write_string(out: &mut Formatter<'_>, text: &str) -> fmt::Result {
 }
 
 // Everything above is also the star's `json.rs`. The helpers below are only for the lesson.
+
+/// Makes a JSON string.
+pub fn string(text: &str) -> Json {
+    Json::String(text.to_owned())
+}
 
 /// Makes a JSON number.
 #[allow(dead_code, reason = "only the last nodes count")]
@@ -277,7 +280,7 @@ pub fn array<'a>(items: impl IntoIterator<Item = &'a Json>) -> Json {
 /// Makes an object from pairs of a key and a value.
 pub fn object<'a>(fields: impl IntoIterator<Item = (&'a str, Json)>) -> Json {
     let fields = fields.into_iter().map(|(key, value)| (key.into(), value));
-    Json::Object(BTreeMap::from_iter(fields).into_iter().collect())
+    Json::Object(fields.collect())
 }
 
 // With `track_caller`, a panic names the line of the call, where the misspelt key usually is.
@@ -319,7 +322,7 @@ impl std::ops::Index<&str> for Json {
     fn index(&self, key: &str) -> &Json {
         match self {
             Json::Object(fields) => {
-                let field = fields.iter().find(|(name, _)| name == key);
+                let field = fields.iter().rfind(|(name, _)| name == key);
                 field.map_or(&Json::Null, |(_, value)| value)
             }
             _ => &Json::Null,
