@@ -12,8 +12,8 @@ If a message is dropped, the next one supersedes it, so nobody needs to notice.
 A value is any JSON, and a long backlog travels 1 MiB at a time. Every delta resends all
 unacknowledged values, so under load each value travels several times.
 
-The last two fields are for restarts, which a first reading can skip. Each life of a node is an
-incarnation, named by a random number. A delta names its sender's, and the one that its ack is for.
+The last two fields and the class Neighbour are for restarts, which a first reading can skip: until
+a node restarts, a Neighbour is just a Link.
 Nothing is saved to disk, so a value is lost if every node that has it restarts.
 """
 import json
@@ -29,9 +29,6 @@ ACK_DELAY = 1.0           # How long an ack waits to piggyback on outgoing value
 RETRANSMIT_AFTER = 1.4    # No ack after ACK_DELAY and a round trip? Retransmit.
 NEVER = inf
 
-INCARNATION = randint(1, 999_999_999)
-NOBODY = 0                # A delta whose `yours` is this is a hello, and asks for a reply.
-
 FULL_DELTA = 1 << 20      # A delta takes no more values once it holds this many bytes of them.
 BUSY_LINK = 256           # While this many bytes await an ack, a leaf is busy and batches too.
 MAX_LINE = 16 << 20       # Longer lines are dropped.
@@ -39,31 +36,25 @@ MAX_LENGTH = 1 << 20      # The longest value that a client may send, in bytes o
 MAX_DEPTH = 100           # The deepest, in nested arrays and objects.
 
 me = ""                   # set by `init`
-links = {}                # a Link for each neighbour's name
+neighbours = {}           # a Neighbour for each name
 seen = set()              # every value as JSON text, because to Python 1 == 1.0 == True
 
 
 class Link:
-    """A neighbour, and the streams to and from it.
+    """The streams to and from one neighbour.
 
     Only progress makes us send at once. If a duplicate did, messages would multiply.
     """
-    def __init__(self, now: float, always_batches: bool) -> None:
+    def __init__(self, always_batches: bool) -> None:
         self.always_batches = always_batches  # whether a new value waits for others
-        self.theirs = NOBODY                  # the incarnation that sent the last delta
-        self.begin(now, offset=0)
-
-    def begin(self, now: float, offset: int) -> None:
-        """Empties both streams. The first hello waits, because a delta with values may do."""
-        self.acked = offset         # how many of our values it has acknowledged
+        self.acked = 0              # how many of our values it has acknowledged
         self.unacked = []           # the values after those, each kept until it is acknowledged
-        self.sent = offset          # how many of our values we have sent at least once
+        self.sent = 0               # how many of our values we have sent at least once
         self.received = 0           # how many values we have received from it: our ack
         self.flush_at = NEVER       # when to send the values that we have not sent yet
-        self.retransmit_at = now + RETRANSMIT_AFTER  # when to stop waiting for an ack
+        self.retransmit_at = NEVER  # when to stop waiting for an ack
         self.ack_at = NEVER         # when to send our ack if it cannot piggyback
         self.has_backlog = False    # whether the last delta left values out
-        self.is_pending = True      # whether our hello still awaits a reply
 
     def queue(self, now: float, value: bytes) -> None:
         """Appends a value to our stream, and sets the batch timer. It sends nothing."""
@@ -86,12 +77,11 @@ class Link:
 
         values = self.next_values()
         delta = {"offset": self.acked, "values": join(values), "ack": self.received}
-        delta.update(self.label())
         self.sent = self.acked + len(values)
         self.has_backlog = len(values) < len(self.unacked)
 
         self.flush_at = NEVER
-        self.retransmit_at = now + RETRANSMIT_AFTER if values or self.is_pending else NEVER
+        self.retransmit_at = now + RETRANSMIT_AFTER if values else NEVER
         self.ack_at = NEVER
         return delta
 
@@ -99,16 +89,10 @@ class Link:
         """The unacknowledged values, or as many of them as fill a delta."""
         return self.unacked[:count_to_fill(self.unacked, FULL_DELTA)]
 
-    def receive(self, now: float, delta: "dict[str, object]") -> "list[bytes]":
-        """Handles a delta from the neighbour, and returns its values."""
-        offset, ack = count(delta, "offset"), count(delta, "ack")
-        values = [encode(value) for value in field(delta, "values", list)]
-        incarnation, yours = count(delta, "incarnation"), count(delta, "yours")
-
-        ack = self.check_label(now, incarnation, yours, ack)
+    def receive(self, now: float, offset: int, values: "list[bytes]", ack: int) -> None:
+        """Handles a delta from the neighbour."""
         self.handle_ack(now, ack)
         self.handle_values(now, offset, values)
-        return values
 
     def handle_ack(self, now: float, ack: int) -> None:
         # An ack can be old news, or even go backwards if its delta was delayed.
@@ -125,46 +109,100 @@ class Link:
     def handle_values(self, now: float, offset: int, values: "list[bytes]") -> None:
         end = offset + len(values)
         if values:  # Acknowledge duplicates too, in case the first ack was dropped.
-            self.ack_at = min(self.ack_at, now + ACK_DELAY)
+            self.owe_ack(now)
         if end > self.received and count_to_fill(values, FULL_DELTA):  # Its sender is waiting.
             self.ack_at = now
 
         # `offset` is an ack we sent, so we have every value before it.
         self.received = max(self.received, end)
 
+    def owe_ack(self, now: float) -> None:
+        self.ack_at = min(self.ack_at, now + ACK_DELAY)
+
+    def owes_ack(self) -> bool:
+        return self.ack_at != NEVER
+
+    def flush(self, now: float) -> None:
+        """Makes a delta due at once, even if it has nothing to carry."""
+        self.flush_at = min(self.flush_at, now)
+
+    def is_stale(self, ack: int) -> bool:
+        return ack < self.acked
+
+    def successor(self) -> "Link":
+        """An empty link whose offsets begin above any ack for this one, so all those are stale."""
+        link = Link(self.always_batches)
+        link.acked = link.sent = self.sent + 1
+        return link
+
     def postpone_retransmission(self, seconds: float) -> None:
         self.retransmit_at += seconds
 
-    # Restarts. star/restart.rs explains why these rules are enough.
 
-    def label(self) -> "dict[str, int]":
-        """The two fields of our next delta that say which processes its counts belong to."""
+INCARNATION = randint(1, 999_999_999)
+NOBODY = 0                # A delta whose `yours` is this is a hello, and asks for a reply.
+
+
+class Neighbour:
+    """Another node, and the link to its living incarnation.
+
+    Each life of a node is an incarnation, named by a random number. A delta names its sender's,
+    and the one that its ack is for. star/restart.rs explains why these rules are enough.
+    """
+    def __init__(self, now: float, link: Link) -> None:
+        self.link = link
+        self.theirs = NOBODY                    # the incarnation that sent the last delta
+        self.hello_at = now + RETRANSMIT_AFTER  # the hello timer, which runs until a reply
+
+    def deadline(self) -> float:
+        return min(self.link.deadline(), self.hello_at)
+
+    def transmit(self, now: float) -> "dict[str, object] | None":
+        """Returns a delta's fields, if one is due."""
         # An ack that we owe comes first, or two new incarnations would only trade hellos.
-        is_hello = self.is_pending and self.ack_at == NEVER
-        return {"incarnation": INCARNATION, "yours": NOBODY if is_hello else self.theirs}
+        is_hello = self.hello_at != NEVER and not self.link.owes_ack()
+        yours = NOBODY if is_hello else self.theirs
 
-    def check_label(self, now: float, incarnation: int, yours: int, ack: int) -> int:
-        """Notices a restart, a hello or its reply. Returns the ack, or 0 if it is not for us."""
+        if self.hello_at <= now:
+            self.link.flush(now)
+
+        delta = self.link.transmit(now)
+        if delta:
+            delta.update(incarnation=INCARNATION, yours=yours)
+            if self.hello_at != NEVER:
+                self.hello_at = now + RETRANSMIT_AFTER
+        return delta
+
+    def receive(self, now: float, delta: "dict[str, object]") -> "list[bytes]":
+        """Notices a restart, a hello or its reply. Passes the delta on, and returns its values."""
+        offset, ack = count(delta, "offset"), count(delta, "ack")
+        values = [encode(value) for value in field(delta, "values", list)]
+        incarnation, yours = count(delta, "incarnation"), count(delta, "yours")
+
         if self.theirs not in (NOBODY, incarnation):
             self.start_over(now)
         self.theirs = incarnation
 
         if yours != INCARNATION:  # It does not know us yet, or has sent a hello.
-            self.ack_at = min(self.ack_at, now + ACK_DELAY)
-            return 0
+            self.link.owe_ack(now)
+            ack = 0
+        elif not self.link.is_stale(ack):  # A stale ack predates our hello, so it is no reply.
+            self.hello_at = NEVER
 
-        if self.is_pending and ack >= self.acked:  # A lower ack predates our hello.
-            self.is_pending = False
-            if self.acked == self.sent:
-                self.retransmit_at = NEVER
-        return ack
+        self.link.receive(now, offset, values, ack)
+        return values
 
     def start_over(self, now: float) -> None:
-        """Makes this a new link, and queues all values on it, the shortest first."""
-        # The hello takes up one offset, as TCP's SYN does, so no old ack can pass for its reply.
-        self.begin(now, offset=self.sent + 1)
+        """Replaces the link, and queues all values on the new one, the shortest first."""
+        # It skips an offset, as TCP's SYN takes up one, so no old ack can pass for a reply.
+        self.link = self.link.successor()
+        self.hello_at = now + RETRANSMIT_AFTER
         for value in sorted(seen, key=lambda text: (len(text), text)):
-            self.queue(now, value)
+            self.link.queue(now, value)
+
+    def postpone_retransmission(self, seconds: float) -> None:
+        self.link.postpone_retransmission(seconds)
+        self.hello_at += seconds
 
 
 def count_to_fill(values: "list[bytes]", size: int) -> "int | None":
@@ -178,14 +216,14 @@ def count_to_fill(values: "list[bytes]", size: int) -> "int | None":
 
 def init(name, nodes):
     """Every node gets the same list, so they agree on the hub without communicating."""
-    global me, links
+    global me
     are_names = all(isinstance(n, str) and n.isprintable() for n in [name, *nodes])
     if not (name and nodes and are_names):
         raise ValueError("node_id and node_ids must name nodes")
 
     me, is_hub = name, name == nodes[0]
-    neighbours = nodes[1:] if is_hub else nodes[:1]
-    links = {node: Link(clock(), always_batches=is_hub) for node in neighbours}
+    for node in nodes[1:] if is_hub else nodes[:1]:
+        neighbours[node] = Neighbour(clock(), Link(always_batches=is_hub))
 
 
 def add_value(value, sender):
@@ -194,17 +232,17 @@ def add_value(value, sender):
         return
     seen.add(value)
 
-    for name, link in links.items():
+    for name, neighbour in neighbours.items():
         if name != sender:
-            link.queue(clock(), value)
+            neighbour.link.queue(clock(), value)
 
 
 def handle_delta(sender, delta):
     """Hands a delta to its sender's link, and stores its values."""
-    if sender not in links:
+    if sender not in neighbours:
         raise ValueError("a delta from a node that is not a neighbour")
 
-    for value in links[sender].receive(clock(), delta):
+    for value in neighbours[sender].receive(clock(), delta):
         add_value(value, sender)
 
 
@@ -253,16 +291,16 @@ def handle_line(line):
 
 def end_turn(now: float) -> None:
     """Sends whatever is due, at most one message per neighbour."""
-    for name, link in links.items():
-        delta = link.transmit(now)
+    for name, neighbour in neighbours.items():
+        delta = neighbour.transmit(now)
         if delta:
             send(me, name, type="delta", **delta)
 
 
 def postpone_retransmissions(seconds: float) -> None:
     """The node reads no acks while it writes, so a slow write would cause a retransmission."""
-    for link in links.values():
-        link.postpone_retransmission(seconds)
+    for neighbour in neighbours.values():
+        neighbour.postpone_retransmission(seconds)
 
 
 # That is the whole protocol. The rest is JSON and I/O, where `bytes` always hold JSON text.
@@ -326,7 +364,7 @@ def turns():
     """Yields the complete lines so far, whenever input arrives or a message is due."""
     rest = bytearray()
     while True:
-        due = min([NEVER] + [link.deadline() for link in links.values()])
+        due = min([NEVER] + [neighbour.deadline() for neighbour in neighbours.values()])
         timeout = None if due == NEVER else max(0, due - clock())
 
         lines = []

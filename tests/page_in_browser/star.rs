@@ -230,7 +230,7 @@ fn the_playground_knows_the_star() {
 
     let init = r#"field(body, "node_ids", list))"#;
     let greet =
-        r#"[send(me, it, type="delta", offset=0, values=[], ack=0, run=7) for it in links]"#;
+        r#"[send(me, it, type="delta", offset=0, values=[], ack=0, run=7) for it in neighbours]"#;
     let port = edit("greeter", "src/star.py", init, &format!("{init}; {greet}"));
     page.open("star-greeter", &format!("trace {story} --bin {port}"));
     page.check(
