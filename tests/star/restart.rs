@@ -35,6 +35,32 @@ fn a_star_replies_to_a_hello_before_it_sends_its_own() {
 }
 
 #[test]
+fn every_delta_postpones_the_next_hello() {
+    let mut leaf = Node::started("n1", 2);
+    leaf.at(1000).accepts(7);
+    leaf.at(1000).sends("n0", delta([7]).yours(0));
+    leaf.at(2400).sends("n0", delta([7]).yours(0));
+}
+
+#[test]
+fn a_reply_stops_the_hellos_but_no_retransmission() {
+    let mut leaf = Node::started("n1", 2);
+    leaf.at(1400).sends("n0", hello());
+    leaf.at(1500).accepts(7);
+    leaf.at(1500).sends("n0", delta([7]).yours(0));
+    leaf.at(2600).receives("n0", only_ack(0));
+    leaf.at(2900).sends("n0", delta([7]));
+}
+
+#[test]
+fn a_slow_write_postpones_the_next_hello() {
+    let mut leaf = Node::started("n1", 2);
+    leaf.at(1400).sends("n0", hello());
+    leaf.at(1400).writes_for(2000);
+    leaf.at(4800).sends("n0", hello());
+}
+
+#[test]
 fn each_start_picks_another_incarnation() {
     assert_ne!(Node::leaf().incarnation, Node::leaf().incarnation);
 }

@@ -10,9 +10,9 @@
 use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
 
-use super::super::model::{NODES, NOW, print_counterexample, require, stream};
-use super::{Delta, Label};
-use crate::message::list;
+use super::Neighbour;
+use crate::message::{self, Message, list};
+use crate::model::{NODES, NOW, SENDS_NOTHING, print_counterexample, require, stream};
 use crate::model_checker::{Model, Violation, fingerprint, search};
 use crate::star::Star;
 
@@ -49,11 +49,18 @@ pub struct Bounds {
 #[derive(Clone, Hash)]
 pub struct State {
     stars: [Star; 2],
-    /// Deltas with their senders. Each may arrive at any time, and any number of times.
-    delayed: BTreeSet<(usize, Delta)>,
+    /// Each of these may arrive at any time, and any number of times.
+    delayed: BTreeSet<SentDelta>,
     /// How many values the clients have written.
     values: usize,
     restarts: usize,
+}
+
+/// A delta, as its sender wrote it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct SentDelta {
+    sender: usize,
+    line: Vec<u8>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -109,18 +116,18 @@ impl Model for Bounds {
                 next.stars[node] = start(node, 2 + next.restarts);
             }
             Step::Send { node, fate } => {
-                let sent = next.send(node);
+                let sent = next.send(node)?;
                 match fate {
-                    Fate::Delivered => next.deliver(sent)?,
+                    Fate::Delivered => next.deliver(&sent)?,
                     Fate::Dropped => {}
                     Fate::Delayed => _ = next.delayed.insert(sent),
                 }
             }
             Step::DeliverDelayed { index } => next.deliver(state.delayed(index))?,
-            Step::DropDelayed { index } => _ = next.delayed.remove(&state.delayed(index)),
+            Step::DropDelayed { index } => _ = next.delayed.remove(state.delayed(index)),
         }
 
-        let is_low = |star: &Star| star.links[0].acked <= self.offset;
+        let is_low = |star: &Star| star.neighbours[0].link.acked() <= self.offset;
         let is_in_bounds = next.delayed.len() <= self.delayed && next.stars.iter().all(is_low);
         Ok(is_in_bounds.then_some(next))
     }
@@ -139,7 +146,7 @@ impl Model for Bounds {
         }
 
         for sent in deltas {
-            next.deliver(sent)?;
+            next.deliver(&sent?)?;
         }
         Ok(Some(next))
     }
@@ -157,15 +164,15 @@ impl Model for Bounds {
 fn start(node: usize, incarnation: usize) -> Star {
     let mut star = Star::default();
     star.init(*NOW, NODES[node], &NODES).unwrap();
-    star.links[0].handshake.ours = incarnation;
+    star.neighbours[0].ours = incarnation;
     make_timers_due(&mut star);
     star
 }
 
 /// Lets any running timer expire next, and makes states equal that differ only in their times.
 fn make_timers_due(star: &mut Star) {
-    let it = &mut star.links[0];
-    for timer in [&mut it.flush_at, &mut it.retransmit_at, &mut it.ack_at] {
+    let Neighbour { link, hello_at, .. } = &mut star.neighbours[0];
+    for timer in link.timers_mut().into_iter().chain([hello_at]) {
         *timer = timer.and(Some(*NOW));
     }
 }
@@ -175,8 +182,8 @@ impl State {
         self.stars[node].poll_timeout().is_some()
     }
 
-    fn delayed(&self, index: usize) -> (usize, Delta) {
-        self.delayed.iter().nth(index).unwrap().clone()
+    fn delayed(&self, index: usize) -> &SentDelta {
+        self.delayed.iter().nth(index).unwrap()
     }
 
     fn write(&mut self, node: usize) {
@@ -186,15 +193,24 @@ impl State {
         self.values += 1;
     }
 
-    fn send(&mut self, node: usize) -> (usize, Delta) {
-        let delta = self.stars[node].links[0].transmit(*NOW).unwrap();
-        make_timers_due(&mut self.stars[node]);
-        (node, delta)
+    fn send(&mut self, sender: usize) -> Result<SentDelta, Violation> {
+        let star = &mut self.stars[sender];
+        let mut line = Vec::new();
+        star.end_turn(*NOW, &mut line);
+        if line.is_empty() {
+            return Err(SENDS_NOTHING.into());
+        }
+        if star.poll_timeout() == Some(*NOW) {
+            return Err("a timer is still due after its delta".into());
+        }
+
+        make_timers_due(star);
+        Ok(SentDelta { sender, line })
     }
 
-    fn deliver(&mut self, (sender, delta): (usize, Delta)) -> Result<(), Violation> {
-        let receiver = &mut self.stars[1 - sender];
-        receiver.handle_delta(*NOW, NODES[sender], delta)?;
+    fn deliver(&mut self, delta: &SentDelta) -> Result<(), Violation> {
+        let receiver = &mut self.stars[1 - delta.sender];
+        receiver.handle_line(*NOW, &delta.line, &mut Vec::new())?;
         make_timers_due(receiver);
         Ok(())
     }
@@ -202,12 +218,13 @@ impl State {
 
 /// Says what a `step` from this `state` does.
 fn describe(state: &State, step: Step) -> String {
-    let show = |(sender, delta): (usize, Delta)| {
-        let Delta { offset, ack, .. } = delta;
-        let Label { incarnation, yours } = delta.label;
-        let (sender, values) = (NODES[sender], list(&delta.values));
+    let show = |delta: &SentDelta| {
+        let json = message::parse(&delta.line).unwrap();
+        let Message { src, body, .. } = Message::read(&json).unwrap();
+        let [values, offset, ack, incarnation, yours] =
+            ["values", "offset", "ack", "incarnation", "yours"].map(|name| body.get(name).unwrap());
         format!(
-            "{sender}'s delta ({values} at offset {offset}, ack {ack}, \
+            "{src}'s delta ({values} at offset {offset}, ack {ack}, \
              incarnation {incarnation}, yours {yours})"
         )
     };
@@ -215,10 +232,10 @@ fn describe(state: &State, step: Step) -> String {
     match step {
         Step::Write { node } => format!("{} gets the value {}", NODES[node], state.values),
         Step::Restart { node } => format!("{} restarts", NODES[node]),
-        Step::Send { node, fate } => {
-            let delta = show(state.clone().send(node));
-            format!("{delta} is sent and {fate:?}").to_lowercase()
-        }
+        Step::Send { node, fate } => match state.clone().send(node) {
+            Ok(delta) => format!("{} is sent and {fate:?}", show(&delta)).to_lowercase(),
+            Err(_) => format!("{}'s timers expire", NODES[node]),
+        },
         Step::DeliverDelayed { index } => format!("{} arrives late", show(state.delayed(index))),
         Step::DropDelayed { index } => format!("{} is dropped", show(state.delayed(index))),
     }
@@ -227,12 +244,13 @@ fn describe(state: &State, step: Step) -> String {
 impl Display for State {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         for (node, star) in NODES.iter().zip(&self.stars) {
-            let (values, link) = (list(&star.values), &star.links[0]);
-            let (acked, sent, received) = (link.acked, link.sent, link.received);
+            let neighbour = &star.neighbours[0];
+            let (values, counts) = (list(&star.values), neighbour.link.describe_counts());
+            let (ours, theirs) = (neighbour.ours, neighbour.theirs);
+            let hello = neighbour.hello_at.map_or("off", |_| "running");
             writeln!(
                 f,
-                "{node:>8}: has {values}, acked {acked}, sent {sent}, received {received}, {:?}",
-                link.handshake
+                "{node:>8}: has {values}, {counts}, ours {ours}, theirs {theirs}, hello timer {hello}"
             )?;
         }
         Ok(())
