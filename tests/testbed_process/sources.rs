@@ -220,7 +220,7 @@ fn the_transcript_has_messages_at_init_and_extra_fields() {
     let home = Home::new("additions");
     let greet = "ack_at: Some(Instant::now()), ..Link::default()";
     home.edit("..Link::default()", greet);
-    home.edit("] = &[", r#"] = &[("run", &77),"#);
+    home.edit(r#"("offset", &"#, r#"("run", &77), ("offset", &"#);
     home.add_own_module();
 
     // Every file has the execute bit on many shared folders.
@@ -237,7 +237,7 @@ fn the_transcript_has_messages_at_init_and_extra_fields() {
 fn a_star_has_assertions_and_overflow_checks_on_either_clock() {
     for bug in [
         "debug_assert!(!star.id.is_empty());",
-        "dbg!(star.links.len() - 1);",
+        "dbg!(star.neighbours.len() - 1);",
     ] {
         let home = Home::new("checks");
         home.edit(START, &format!("{START} {bug}"));
@@ -428,7 +428,7 @@ fn an_extended_project_passes_its_tests_and_is_not_the_installed_star() {
 const COUNTER: &str = r#"
     "add" => {
         let entry = format!("{} {} {}", self.id, self.values.len(), body.count("delta")?);
-        self.add_value(now, &Value::new(&json::string(&entry)), src);
+        self.add_value(now, &Value::new(&json::Json::String(entry)), src);
         message.reply(out, &self.id, "add_ok", &[]);
     }
     "read" => {
