@@ -69,7 +69,7 @@ fn a_heartbeat_every_seven_seconds_fails() {
 #[test]
 fn deltas_that_the_final_reads_cause_are_no_activity() {
     let read = "let values = message::list(&self.values);";
-    let send = format!("self.links[0].queue(now, self.values.first().unwrap()); {read}");
+    let send = format!("self.neighbours[0].link.queue(now, self.values.first().unwrap()); {read}");
     let dir = compile_edits("sends-on-read", &[(read, &send)], STEPPER);
 
     let story = "nodes 2\nexpect silence\n0 broadcast n1 11";

@@ -50,6 +50,9 @@ fn count_messages(
 ) -> io::Result<()> {
     let nodes = options.node_ids();
     Stream::open(&dir.join(MESSAGES))?.for_each(|entry| {
+        if matches!(entry.event, RunEvent::ResetCounts) {
+            counts.server.total = 0;
+        }
         let RunEvent::Send { message, .. } = entry.event else {
             return Ok(());
         };

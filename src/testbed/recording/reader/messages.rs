@@ -251,6 +251,7 @@ impl<'a> Recorded<'a> {
                 self.is_story = true;
                 self.began = now;
             }
+            RunEvent::ResetCounts => self.first_counted = self.messages.len(),
             RunEvent::InputEnd => self.input_ended = Some(now),
             RunEvent::Truncated => self.is_truncated = true,
             _ => {}

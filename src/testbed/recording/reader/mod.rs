@@ -75,6 +75,8 @@ pub struct Recorded<'a> {
     pub is_story: bool,
     /// Where the story begins. Anything earlier is its setup and warm-up.
     pub began: Mark,
+    /// The index of the first message that counts. Those of a simulated star's warm-up do not.
+    pub first_counted: usize,
     /// When the nodes' stdin was closed. Any later output was slow, or stuck in a buffer.
     pub input_ended: Option<Mark>,
     /// The consistency models for transactions, if the caller knows them.

@@ -215,7 +215,7 @@ impl ExplainedRun {
                 ("fault", string(fault.fault_type.name())),
                 ("nodes", array(nodes)),
             ];
-            members.extend(fault_members(fault));
+            members.extend(self.fault_members(fault));
             object(members)
         }))
     }
@@ -224,7 +224,7 @@ impl ExplainedRun {
     fn partitions_json(&self) -> Json<'static> {
         let faults = self.counts.faults.iter();
         let partitions = faults.filter(|fault| fault.fault_type == FaultType::Partition);
-        array(partitions.map(|fault| object(fault_members(fault))))
+        array(partitions.map(|fault| object(self.fault_members(fault))))
     }
 
     /// The quantiles of the stable latency, or `null` if it was not measured.
@@ -265,22 +265,28 @@ impl ExplainedRun {
             (limits.name, is_met(outcome))
         }))
     }
-}
 
-/// A fault's kind, times and measurements. [`spread`](crate::run::spread) defines `given`,
-/// `reached` and the last two times.
-fn fault_members(fault: &Fault) -> [(&'static str, Json<'static>); 8] {
-    let end = fault.end.map(|end| float(end.as_secs_f64()));
-    [
-        ("kind", string(fault.kind)),
-        ("start_s", float(fault.start.as_secs_f64())),
-        ("end_s", or_null(end)),
-        ("recovery_ms", ms(fault.recovery.time())),
-        ("given", int(fault.accepted as u64)),
-        ("reached", int(fault.spread_times.len() as u64)),
-        ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
-        ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
-    ]
+    /// A fault's kind, times and measurements. [`spread`](crate::run::spread) defines `given`,
+    /// `reached` and the last two times.
+    fn fault_members(&self, fault: &Fault) -> [(&'static str, Json<'static>); 8] {
+        let load = &self.options.load;
+        let hidden = if load.is_warm_up_counted {
+            Duration::ZERO
+        } else {
+            load.warm_up
+        };
+        let seconds = |time: Instant| float((time - hidden).as_secs_f64());
+        [
+            ("kind", string(fault.kind)),
+            ("start_s", seconds(fault.start)),
+            ("end_s", or_null(fault.end.map(seconds))),
+            ("recovery_ms", ms(fault.recovery.time())),
+            ("given", int(fault.accepted as u64)),
+            ("reached", int(fault.spread_times.len() as u64)),
+            ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
+            ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
+        ]
+    }
 }
 
 /// The maximum number of stalls listed in `results.json`.

@@ -7,6 +7,7 @@ use super::clients::Request;
 use super::interactive_steps::{InteractiveStep, StepReport};
 use super::{Engine, Mode, Phase};
 use crate::recording::event::RunEvent;
+use crate::run::result::ServerMessages;
 use crate::story::Action;
 use crate::support::failure::{Failure, FailureKind};
 use crate::world::nemesis::{FaultStart, FaultType, Kind, Victims};
@@ -14,6 +15,15 @@ use crate::world::network::DropReason;
 use hubcast::time::Instant;
 
 impl Engine<'_> {
+    /// Ends the warm-up, and starts the story's clock.
+    pub(super) fn begin_story(&mut self, now: Instant) -> Result<(), Failure> {
+        if !self.options.load.is_warm_up_counted {
+            self.counts.server = ServerMessages::default();
+            self.recording.record(now, RunEvent::ResetCounts)?;
+        }
+        self.recording.record_begin(now)
+    }
+
     /// Performs one step: sends a client's request, or begins or ends a fault. `at` is the step's
     /// time in the script. Other steps, such as a caption (`say`), do nothing here.
     ///
@@ -99,7 +109,7 @@ impl Engine<'_> {
             if self.schedule.waits_for_input() && !matches!(step, InteractiveStep::Interrupt) {
                 // The story's clock starts with this first step.
                 self.schedule.end_wait_for_input(now);
-                self.recording.record_begin(now)?;
+                self.begin_story(now)?;
             }
             let report = self.run_interactive_step(now, step)?;
 

@@ -101,7 +101,7 @@ impl MessageBreakdown {
             is_exact: values.are_recognised(),
             ..MessageBreakdown::default()
         };
-        for (index, message) in run.messages.iter().enumerate() {
+        for (index, message) in run.messages.iter().enumerate().skip(run.first_counted) {
             if message.is_between_servers() {
                 let is_repeat = originals.contains_key(&index);
                 breakdown.add(message, cargoes[index], is_repeat);

@@ -93,7 +93,9 @@ impl<'a> Exchanges<'a> {
     /// The messages sent from `start` to `end`, inclusive.
     pub fn between(&self, start: Instant, end: Instant) -> Range<usize> {
         let messages = &self.run.messages;
-        messages.partition_point(|message| message.sent.time < start)
+        // The times of a warm-up all read as zero.
+        let first = messages.partition_point(|message| message.sent.time < start);
+        first.max(self.run.first_counted)
             ..messages.partition_point(|message| message.sent.time <= end)
     }
 
@@ -216,7 +218,7 @@ impl<'a> Exchanges<'a> {
         // Count the nodes' messages by receiver and type, and the replies by service and type.
         let mut sent: BTreeMap<Receiver, BTreeMap<&str, usize>> = BTreeMap::new();
         let mut replies: BTreeMap<usize, BTreeMap<&str, usize>> = BTreeMap::new();
-        for message in &self.run.messages {
+        for message in &self.run.messages[self.run.first_counted..] {
             let kinds = match (message.src, message.dest) {
                 (Party::Node(_), Party::Node(_)) => sent.entry(Receiver::AnyNode).or_default(),
                 (Party::Node(_), Party::Service(to)) => {
