@@ -55,7 +55,7 @@ const KINDS: &[(&[&str], &str)] = &[
     (
         &["star"],
         "status tick, status input, ring, slow, cell acked, cell sent, cell batch, cell over, \
-         step hello, wire hello, mark, stream unsent, stream owed, stream down, why holding, \
+         step hello, wire hello, life b, ack for, mark, stream unsent, stream owed, stream down, why holding, \
          why lost, why queued, why earlier",
     ),
     (

@@ -56,6 +56,9 @@ const isFresh = (truth, node) => {
 
 const checkNodes = truth => {
   for (const node of truth.nodes) {
+    const now = truth.events.find(({at}) => at > t)?.index ?? Infinity;
+    expect('life', textsOf(`#node-${node} .name`), [truth.life(node, now)]);
+
     const contents = textsOf(`#node-${node} .has`).join(' ');
     const inOrder = truth.write === 'broadcast' ? sorted(factsIn(contents)).join() : contents;
     expectFacts('node', inOrder, contentsFacts(truth, node));

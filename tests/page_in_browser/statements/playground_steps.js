@@ -127,11 +127,35 @@ const findTold = (truth, {at, index, end, endIndex, fate, isCopy, body}) => {
   ].filter(Boolean);
 };
 
+/** The lives that the step about an event of a star's delta names, and the one that its ack is for. */
+const findLives = (truth, message, event) => {
+  if (!truth.isStar || !['send', 'recv'].includes(event)) return [[], ''];
+
+  // The recording can have a life's last deltas after the next one's start, but not its first reply.
+  const {to, index, endIndex, body} = message;
+  const isInit = ({message}) => message?.body.type === 'init_ok';
+  const findInit = delta =>
+    truth.events.findLast(it => it.index < delta.index && isInit(it) && it.message.src === delta.src);
+  const now = event === 'send' ? index : endIndex;
+  const nameSender = delta => truth.life(delta.from, findInit(delta).index, now);
+
+  const owner = truth.messages.find(each => each.from === to && each.body.incarnation === body.yours);
+  const ackFor = owner && nameSender(owner) !== truth.life(to, now) ? nameSender(owner) : '';
+  const ends = event === 'send' ? [nameSender(message)] : [truth.life(to, now), nameSender(message)];
+  return [[...ends, ackFor].filter(name => /\d[a-z]/.test(name)), ackFor];
+};
+
 const checkMessageSteps = truth => {
   for (const message of truth.shown) {
     const steps = run.sentences.filter(each => each.message?.id === message.id);
     const facts = stepFacts(truth, message);
-    for (const step of steps) expectFacts('step', withoutNote(truth, step), facts[eventOf(step)]);
+    for (const step of steps) {
+      const [words, event] = [withoutNote(truth, step), eventOf(step)];
+      const [lives, ackFor] = findLives(truth, message, event);
+      expectFacts('step', words.replace(/ for n\d+[a-z]/, ''), facts[event]);
+      expect('life', words.match(/n\d+[a-z]/g) ?? [], lives);
+      expect('ack for', words.match(/ for (n\d+[a-z])/)?.[1] ?? '', ackFor);
+    }
 
     for (const [event, at] of findTold(truth, message)) {
       const times = steps.filter(step => eventOf(step) === event).map(step => step.at);

@@ -26,7 +26,7 @@ class Truth {
     this.faults = this.events.filter(({event}) => /kill|start|cut|heal/.test(event));
     for (const event of this.events) this.read(event);
 
-    this.shown = this.messages.filter(each => (this.isStar ? each.at >= 0 : each.index > begin));
+    this.shown = this.messages.filter(each => each.index > begin);
     this.gains = this.nodes.map(node => this.findGains(node));
   }
 
@@ -102,6 +102,13 @@ class Truth {
   faultsOf(kind, node, now = t) {
     const isOwn = ({event, nodes}) => event.match(kind) && nodes[0] === node;
     return this.faults.filter(each => each.at <= now && isOwn(each));
+  }
+
+  /** A node's name, with a letter for its life at the line `index`, if it has restarted by `now`. */
+  life(node, index, now = index) {
+    const starts = this.faultsOf('start', node, Infinity);
+    const letter = 'abcdefghijklmnopqrstuvwxyz'[starts.filter(each => each.index < index).length];
+    return this.isStar && starts[0]?.index < now ? `n${node}${letter}` : `n${node}`;
   }
 
   lastKill(node) {

@@ -52,6 +52,13 @@ pub enum Topic {
     Message {
         note: String,
     },
+    /// The same for a star's delta, whose row may name the lives of restarted nodes.
+    Delta {
+        note: String,
+        names: Names,
+    },
+    /// A star's restart, which begins the life of this name.
+    Restart(String),
     /// A node's decision to send its next message to `peer`, with the `note` for that message.
     Decision {
         peer: usize,
@@ -62,6 +69,15 @@ pub enum Topic {
         is_active: bool,
     },
     Other,
+}
+
+/// What a row calls the two ends of a delta, such as "n0" and "n1b".
+#[derive(Clone, Debug, PartialEq)]
+pub struct Names {
+    pub sender: String,
+    pub receiver: String,
+    /// The life that the ack is for, if a later one has replaced it.
+    pub ack_for: Option<String>,
 }
 
 /// How far a client's request has got.

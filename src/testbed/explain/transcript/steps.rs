@@ -70,6 +70,12 @@ impl Transcript {
         };
 
         let sentence = Sentence::at_nodes(at, &[node], LaneMark::Fault, words);
+        self.add_fault(story, step, sentence);
+    }
+
+    /// Adds the `sentence` for a step that begins or ends a fault.
+    pub(super) fn add_fault(&mut self, story: &Story, step: &Action, sentence: Sentence) {
+        let at = sentence.at;
         self.add(story, Style::Bold, sentence);
         step.change_cuts(story.nodes, &mut self.cut);
         if let Action::Kill(node) = *step {

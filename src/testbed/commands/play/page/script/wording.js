@@ -160,9 +160,14 @@ const describeNumbers = (body, payload) => {
     .join(', ');
 };
 
-/** @type {(sentence: string, message: Message) => string} */
-const withNumbers = (sentence, {numbers, body}) =>
-  numbers ? `${sentence}: ${numbers}${describeExtras(body)}` : sentence;
+/** @type {(message: Message) => Names} */
+const nameEnds = ({from, to}) => ({sender: nameOf(from), receiver: nameOf(to)});
+
+/** @type {(sentence: string, message: Message, names: Names) => string} */
+const withNumbers = (sentence, {numbers, body}, {ackFor}) =>
+  numbers
+    ? `${sentence}: ${numbers}${ackFor ? ` for ${ackFor}` : ''}${describeExtras(body)}`
+    : sentence;
 
 /** @type {(body: any) => string} The fields that a learner has added to the star's delta. */
 const describeExtras = body =>
@@ -194,12 +199,13 @@ const describeRoundTrip = (message, by) => {
   return `${words}, plus the ${delay} ms that ${nameOf(message.to)} holds its ack`;
 };
 
-/** @type {(message: Message) => string} */
-const describeSending = message => {
-  const {from, to, phrase, original, sent} = message;
+/** @type {(message: Message, names?: Names) => string} */
+const describeSending = (message, names = nameEnds(message)) => {
+  const {phrase, original, sent} = message;
   const sentence = withNumbers(
-    `${nameOf(from)} ${original ? 'retransmits' : 'sends'} ${phrase} to ${nameOf(to)}`,
+    `${names.sender} ${original ? 'retransmits' : 'sends'} ${phrase} to ${names.receiver}`,
     message,
+    names,
   );
   if (!original || !isPremature(message)) return sentence;
   return (
@@ -230,13 +236,14 @@ const nameMessage = ({from, label, isCopy, lateBy}) =>
   isCopy
     ? `the copy of ${nameOf(from)}'s message (${label})`
     : `${nameOf(from)}'s ${lateBy === undefined ? '' : 'late '}message (${label})`;
-/** @type {(message: Message) => string} */
-const describeArrival = message => {
-  const {from, to, phrase, isCopy, lateBy} = message;
+/** @type {(message: Message, names?: Names) => string} */
+const describeArrival = (message, names = nameEnds(message)) => {
+  const {phrase, isCopy, lateBy} = message;
   const lateness = isCopy || lateBy === undefined ? '' : `, ${lateBy} ms late`;
   return withNumbers(
-    `${nameOf(to)} receives ${isCopy ? 'a copy of ' : ''}${phrase} from ${nameOf(from)}${lateness}`,
+    `${names.receiver} receives ${isCopy ? 'a copy of ' : ''}${phrase} from ${names.sender}${lateness}`,
     message,
+    names,
   );
 };
 /** @type {(node: number) => string} */
@@ -255,11 +262,11 @@ const describeDrop = message =>
 
 /**
  * Rewords a line of the transcript, which describes messages in wire notation.
- * @type {(message: Message, mark: string, note: string) => string}
+ * @type {(message: Message, mark: string, note: string, names?: Names) => string}
  */
-const rewordTranscript = (message, mark, note) => {
+const rewordTranscript = (message, mark, note, names) => {
   if (mark === 'x') return describeDrop(message);
   if (mark === '~') return `${nameOf(message.to)} is down, so ${nameMessage(message)} is queued`;
-  if (mark !== 'o') return describeArrival(message) + note;
-  return describeSending(message) + note + describeMishap(message);
+  if (mark !== 'o') return describeArrival(message, names) + note;
+  return describeSending(message, names) + note + describeMishap(message);
 };
