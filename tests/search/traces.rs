@@ -11,6 +11,7 @@ use crate::recording::{Line, Recording, body, int, list, party, text, time};
 const HOPS: &str = "each hop of a trace is a delivered message with its value";
 const HOLDS: &str = "a hold starts at the value's first arrival";
 const DROPS: &str = "a row of drops spans its drops";
+const RECOVERIES: &str = "a node's first delivery after each kill has a row";
 
 /// About how many of a run's values the search traces.
 const SAMPLE: usize = 4;
@@ -106,11 +107,24 @@ impl<'a> Spread<'a> {
         // A story's trace also counts the drops of other messages, if it has no room to show them.
         let drops = self.list_drops(rows.contains("not shown:"));
 
+        // A node without a lane may only be counted.
+        let lanes = list_nodes(rows.lines().find(|it| it.contains("clock")).unwrap());
+        let mut recoveries = Vec::from_iter(lanes.iter().flat_map(|it| self.recoveries(it)));
+
         let mut checks = Vec::new();
+        let recovery_count = recoveries.len();
         for (at, row) in read_rows(rows) {
-            if let Some((receivers, rest)) = row.split_once(" it from ") {
-                let (src, receivers) = (list_nodes(rest)[0], list_nodes(receivers));
-                let period = at - ROUNDING..=at + MERGE_WINDOW * receivers.len() as i64;
+            if let Some((subject, rest)) = row.split_once(" it from ") {
+                let (src, receivers) = (list_nodes(rest)[0], list_nodes(subject));
+                let unnamed = count_unnamed(subject);
+                let burst = MERGE_WINDOW * (receivers.len() as i64 + unnamed);
+                let until = row.strip_prefix("until ").and_then(read_time);
+                let period = at - ROUNDING..=until.map_or(at + burst, |it| it + ROUNDING);
+
+                recoveries.retain(|it| {
+                    let is_named = unnamed > 0 || receivers.contains(&it.dest);
+                    !(is_named && it.src == src && period.contains(&it.at))
+                });
                 for dest in receivers {
                     let hop = self.hops(src, dest).find(|it| period.contains(&it.at));
                     checks.push((HOPS, hop.is_some()));
@@ -121,6 +135,10 @@ impl<'a> Spread<'a> {
             } else if let Some(count) = count_drops(&row) {
                 checks.push((DROPS, spans_drops(at, &row, count, &drops)));
             }
+        }
+
+        if recovery_count > 0 {
+            checks.push((RECOVERIES, recoveries.is_empty()));
         }
 
         let (conclusion, _) = conclusion.split_once(".\n").unwrap();
@@ -135,6 +153,18 @@ impl<'a> Spread<'a> {
         self.deliveries
             .iter()
             .filter(move |it| (it.src, it.dest) == (src, dest))
+    }
+
+    /// The deliveries from another node that were the first since `node` was killed with the value.
+    fn recoveries(&self, node: &str) -> Vec<&Delivery<'a>> {
+        let kills = Vec::from_iter(self.run.times_of(&["kill"], node[1..].parse().unwrap()));
+        let deliveries = Vec::from_iter(self.deliveries.iter().filter(|it| it.dest == node));
+        deliveries
+            .array_windows()
+            .filter(|[earlier, next]| kills.iter().any(|at| earlier.at < *at && *at < next.at))
+            .map(|[_, next]| *next)
+            .filter(|it| it.src.starts_with('n'))
+            .collect()
     }
 
     /// Whether the sender of `hop` held the value for the time that `shown` begins with.
@@ -228,6 +258,13 @@ fn list_nodes(text: &str) -> Vec<&str> {
     text.split([' ', ',']).filter(is_node).collect()
 }
 
+/// The number in "n1, n2 and 3 more receive", or 0.
+fn count_unnamed(subject: &str) -> i64 {
+    let words = Vec::from_iter(subject.split(' '));
+    let count = words.array_windows().find(|[_, word]| *word == "more");
+    count.map_or(0, |[count, _]| count.parse().unwrap())
+}
+
 /// How many messages a row says were dropped; `None` for any other row.
 fn count_drops(row: &str) -> Option<usize> {
     let (_, rest) = row.split_once(" drops ").or(row.split_once(" misses "))?;
@@ -237,7 +274,7 @@ fn count_drops(row: &str) -> Option<usize> {
 
 /// Few random runs have these. The test also fails if a new wording hides a row from the rules.
 #[test]
-fn traces_are_true_despite_repeats_digests_and_jitter() {
+fn traces_are_true_despite_repeats_digests_jitter_and_kills() {
     let mut rules = BTreeSet::new();
     for (name, options) in [
         ("efficient", "--bin star --node-count 5 --time-limit 1"),
@@ -249,6 +286,10 @@ fn traces_are_true_despite_repeats_digests_and_jitter() {
             "partition",
             "--bin star --node-count 5 --rate 10 --time-limit 5 --latency-dist exponential",
         ),
+        (
+            "crash",
+            "--bin star --node-count 5 --rate 2 --time-limit 12 --nemesis kill --nemesis-interval 1",
+        ),
     ] {
         let (dir, args) = (empty_dir("traces"), format!("{name} --virtual {options}"));
         let run = Recording::of(&mut testbed(&dir, &args), name).unwrap();
@@ -257,5 +298,5 @@ fn traces_are_true_despite_repeats_digests_and_jitter() {
             rules.insert(claim.rule);
         }
     }
-    assert_eq!(rules, [HOPS, HOLDS, DROPS].into());
+    assert_eq!(rules, [HOPS, HOLDS, DROPS, RECOVERIES].into());
 }

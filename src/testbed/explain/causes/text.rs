@@ -138,11 +138,31 @@ impl Explanation {
             .map(|(node, _)| *node)
     }
 
-    /// The nodes that get a lane. If not all fit, the key nodes take priority.
+    /// The nodes that receive a value after a fault of their own, as when they recover from a kill.
+    /// Those with the fewest companions come first, since no other lane would show their row.
+    fn find_recovering_nodes(&self) -> impl Iterator<Item = usize> {
+        let (mut hit, mut recovering) = (BTreeSet::new(), Vec::new());
+        for row in self.sentences.iter().filter(|_| !self.is_timeline) {
+            for &(node, mark) in &row.marks {
+                if mark == LaneMark::Fault {
+                    hit.insert(node);
+                } else if mark == LaneMark::Received && hit.remove(&node) {
+                    recovering.push((row.marks.len(), node));
+                }
+            }
+        }
+
+        recovering.sort_unstable();
+        recovering.into_iter().map(|(_, node)| node)
+    }
+
+    /// The nodes that get a lane. If not all fit, the key nodes take priority, and then those that
+    /// recover.
     fn choose_lanes(&self, nodes: usize) -> Vec<usize> {
         let mut lanes = BTreeSet::new();
-        let important = self.nodes.iter().copied().chain(self.marked_nodes());
-        for node in important.chain(0..nodes) {
+        let important = self.nodes.iter().copied();
+        let important = important.chain(self.find_recovering_nodes());
+        for node in important.chain(self.marked_nodes()).chain(0..nodes) {
             if lanes.len() < MAX_LANES {
                 lanes.insert(node);
             }
