@@ -11,7 +11,7 @@ use crate::test_size::{full_or_reduced, seeds};
 fn the_pages_say_only_what_the_recording_shows() {
     let page = &mut Page::start();
     let mut coverage = report::Coverage::new();
-    for seed in seeds(full_or_reduced("200", "45")) {
+    for seed in seeds(full_or_reduced("200", "46")) {
         println!("\nSEEDS={seed}-{} ./run.sh test-long statements", seed + 1);
         report::check(page, seed, &mut coverage);
         playground::check(page, seed);

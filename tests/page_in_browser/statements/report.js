@@ -60,6 +60,7 @@ window.findFalseStatements = (...files) => {
   checkCharts();
   checkMoments();
   checkValues();
+  checkRestarts();
   return [...wrong];
 };
 

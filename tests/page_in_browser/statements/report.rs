@@ -16,6 +16,7 @@ const CHECKS: &str = concat!(
     include_str!("report_links.js"),
     include_str!("report_values.js"),
     include_str!("report_moments.js"),
+    include_str!("report_restarts.js"),
     include_str!("report_diagram.js"),
     include_str!("report_charts.js"),
     include_str!("report_results.js"),
@@ -80,7 +81,7 @@ fn draw_options(seed: u64, dir: &Path) -> String {
         let node = quote(root().join(path));
         format!("-w {options} --node-count 2 --time-limit 1 --quiet 0 --bin {node}")
     };
-    match seed % 45 {
+    match seed % 46 {
         7 => run_briefly("kafka --rate 60", "src/lesson/programs/13-log.py"),
         40..43 => run_briefly(
             "lin-kv --rate 150 --latency 1",
@@ -89,9 +90,15 @@ fn draw_options(seed: u64, dir: &Path) -> String {
         17 | 43 | 44 => prepare_crash(dir, env!("CARGO_BIN_EXE_flood")),
         27 => prepare_crash(dir, env!("CARGO_BIN_EXE_star")),
         37 => TOO_LONG.to_owned(),
+        45 => format!("{KILLED} --bin {}", quote(root().join(DISK_NODE))),
         _ => draw_virtual_options(seed),
     }
 }
+
+/// A user's node that survives kills, and a short run with some.
+const DISK_NODE: &str = "tests/page_in_browser/statements/disk_node.py";
+const KILLED: &str = "-w broadcast --node-count 3 --rate 40 --time-limit 3 --quiet 0 \
+    --nemesis kill --nemesis-interval 0.5";
 
 /// A run whose report is truncated, with faults and lost values on both sides of the cut.
 const TOO_LONG: &str = "-w broadcast --bin flood --topology total --virtual --node-count 25 \
@@ -148,6 +155,7 @@ fn draw_virtual_options(seed: u64) -> String {
         ),
         // The report has the full node's batches only in a run without faults.
         (2, _) => (random.pick(&["broadcast", "g-set"]), "hubcast", ""),
+        (3, 3) => ("broadcast", "hubcast --volatile", fault),
         _ => ("broadcast", "hubcast", fault),
     };
 

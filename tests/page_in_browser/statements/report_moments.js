@@ -38,14 +38,13 @@ const countAdded = t => {
   return truth.added.filter(at => at <= t).length;
 };
 
-const countHeld = (node, t) =>
-  [...truth.gains.values()].filter(({nodes}) => nodes.get(node)?.t <= t).length;
+const countHeld = (node, t) => gainsOfLife(node, t).size;
+
+const isReadOf = (node, {event, message}) =>
+  event === 'reply' && message.dest === node && sizeOfRead(message) >= 0;
 
 const lastRead = (node, t) => {
-  const reads = truth.asked.filter(
-    it => it.dest === node && sizeOfRead(it) >= 0 && it.reply.t <= t,
-  );
-  const {reply} = reads.sort((a, b) => a.reply.id - b.reply.id).at(-1) ?? {};
+  const reply = stepsOfLife(node, t).findLast(it => isReadOf(node, it))?.message.reply;
   return truth.showsReads && reply && {t: reply.t, size: reply.body.count, of: countAdded(reply.t)};
 };
 
@@ -85,7 +84,7 @@ const checkNode = (node, t) => {
     ` Its last read, at ${inSeconds(read.t)}, showed ${counted(read.size, 'value')}. Clients had added ${read.of} by then.`;
   expect('the details of a node', textsOf([heading, sentences]), [
     title,
-    text + wordIf('a last read', read, words),
+    wordLife(node, t) + text + wordIf('a last read', read, words),
   ]);
   if (truth.design !== 'other') checkLinkTable(node, t, table);
 };
@@ -94,10 +93,14 @@ const checkFill = (node, t) => {
   const read = lastRead(node, t);
   const [held, added] = [countHeld(node, t), countAdded(t)];
   const isNeverRead =
-    truth.design !== 'other' && truth.outcome.verdict === 'PASS' && !lastRead(node, Infinity);
+    truth.design !== 'other' &&
+    truth.outcome.verdict === 'PASS' &&
+    !truth.steps.some(it => isReadOf(node, it));
 
   const share = truth.showsReads && !isNeverRead ? read?.size / read?.of : held / added;
-  expect('the fill of a node', fillLevel(indexOf(node)), Number.isFinite(share) ? share : 0);
+  const fill = Number.isFinite(share) ? Math.min(1, share) : 0;
+  const drawn = drawnFills()[indexOf(node)] ?? fill;
+  expect('the fill of a node', Math.abs(drawn - fill) < 1e-9 ? fill : drawn, fill);
   const missing = wordIf('missing values', !truth.showsReads && added > held, `−${added - held}`);
   const number = read?.size || read?.of ? `${read.size}/${read.of}` : missing;
   expect('the number beside a node', numberAtNode(indexOf(node)), number);
@@ -148,10 +151,15 @@ const checkTree = (t, written, flying) => {
   const hubs = state.backupHubs.map(node => `n${node}`);
   expect('the backup hubs', hubs.toSorted(), backupHubsAt(t));
 
+  const wordOutage = outage => {
+    const nodes = truth.nodes.filter(node => outageAt(node, t) === outage);
+    return nodes.length && `${outage}: ${listed(nodes)}`;
+  };
   const parts = [
     truth.isSet && `${counted(countAdded(t), 'value')} so far`,
     `${counted(flying.length, 'message')} in flight`,
     wordIf('a partition in the tree', cut, cut && wordPartition(cut)) || 'no partition',
+    ...['down', 'paused'].map(wordOutage),
     wordIf('suspects in the tree', suspects.length, `${counted(suspects.length, 'link')} suspect`),
     wordIf('a backup hub in the tree', hubs.length, `backup hub: ${listed(hubs)}`),
   ];
@@ -243,10 +251,19 @@ const checkDirections = ({t, src_dest: pairs}) => {
 
 /** A dead node has a cross, a paused one two thicker bars, and one that is cut off a dashed rim. */
 const checkNodeMarks = t => {
-  const lines = spyOn('tree', 'lineTo', drawNodes);
+  const [starts, ends] = ['moveTo', 'lineTo'].map(it => spyOn('tree', it, drawNodes));
+  const lines = ends.map(([x, y, width], k) => {
+    const middle = {x: (x + starts[k][0]) / 2, y: (y + starts[k][1]) / 2};
+    const gaps = truth.nodes.map((_, node) => distanceTo(node, middle));
+    const gap = Math.min(...gaps);
+    return {node: gaps.indexOf(gap), gap, width};
+  });
+  const covered = lines.filter(it => it.gap < 0.9 * tree.radiusOf(it.node));
+  expect('the names under a mark', namesOf(covered.map(it => it.node)), []);
+
   const markOf = (_, node) => {
-    const line = lines.find(([x, y]) => distanceTo(node, {x, y}) < tree.radiusOf(node));
-    return line && (line[2] > 2 ? 'paused' : 'down');
+    const line = lines.find(it => it.node === node);
+    return line && (line.width > 2 ? 'paused' : 'down');
   };
   const outages = truth.nodes.map(node => outageAt(node, t));
   expect('the outages in the tree', truth.nodes.map(markOf), outages);

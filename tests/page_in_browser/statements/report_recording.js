@@ -67,6 +67,17 @@ const readHistory = (history, asked, until) => {
   return new Map([...finals].sort(([a], [b]) => indexOf(a) - indexOf(b)));
 };
 
+/** Returns every read of a set. One may only list what is added to its client's previous read. */
+const readSetReads = (history, nodes) => {
+  const previous = {};
+  return history
+    .filter(it => it.ranges ?? it.added)
+    .map(({t, client, added, ranges = [...previous[client], ...added]}) => {
+      previous[client] = ranges;
+      return {t, node: nodes[client.slice(1) % nodes.length], ranges};
+    });
+};
+
 const readLogs = () =>
   lines.flatMap(line => {
     const pattern = /^(\S+) t=(\S+) level=(\w+) event=(\S+)(?: peer=(\S+))? ?(.*)/;
@@ -102,6 +113,7 @@ const readRecording = (allLines, history, outcome) => {
     ...{allLines, history, outcome, isTruncated, end, steps, sent, asked, faults},
     ...{nodes, design, isSet, isOnTree, hasKills},
     finals: readHistory(history, asked, isTruncated ? end : Infinity),
+    setReads: readSetReads(history, nodes),
     logs: readLogs(),
     dequeued: new Set(allLines.filter(it => it.event === 'dequeue').map(it => it.id)),
     hasQueues: design === 'star' || (design === 'full' && isSet && isCalm),
@@ -137,7 +149,9 @@ const findGains = () => {
 
   // Only what a node does shows that it has taken a request that had to wait.
   const findHolder = ({t, event, message}, value) => {
-    const {request} = gains.get(value);
+    const {request, nodes} = gains.get(value);
+    if (event === 'send' && nodes.has(message.src) && !lacksCarriers()) return message.src;
+
     const hadToWait = truth.dequeued.has(request.id) || outageAt(request.dest, t);
     const isShown = {
       request: !hadToWait && (!request.reply || isAccepted(request)),

@@ -175,23 +175,28 @@ const checkDisorder = ({key, operations}, k) => {
   }
 };
 
+const wordVictims = nodes => {
+  if (nodes.length === truth.nodes.length) return 'all nodes';
+  return nodes.length > 4 ? `${nodes.length} nodes` : namesOf(nodes).join(', ') || 'no node';
+};
+
 const checkJumps = () => {
   const wordJump = (fault, k) => {
     const number = truth.faults.slice(0, k + 1).filter(it => it.event === 'cut').length;
-    const {t, event, kind} = fault;
+    const {t, event, kind, nodes = []} = fault;
+    const victims = wordVictims(nodes);
     const name = {
       cut: `partition ${number}, ${kind}`,
       heal: `heal ${number}`,
-      kill: `kill, ${kind}`,
-      pause: `pause, ${kind}`,
+      start: `restart ${victims}`,
     }[event];
-    return name ? `${Math.max(0, t - 1e5)} ${name}` : [];
+    return `${Math.max(0, t - 1e5)} ${name ?? `${event} ${victims}`}`;
   };
   const jumps = [...$('jump').options].filter(it => it.value && !it.text.startsWith('the '));
   expect(
     'the moments to jump to',
     jumps.map(it => `${it.value} ${it.text}`).sort(),
-    truth.faults.flatMap(wordJump).sort(),
+    truth.faults.map(wordJump).sort(),
   );
 };
 
@@ -203,6 +208,16 @@ const checkPromises = () => {
     'the faults in the legend',
     ['dropped', 'partition', '✕ down', '‖ paused'].map(words => legend.includes(words)),
     ['drop', 'cut', 'kill', 'pause'].map(event => has(event)),
+  );
+  expect(
+    'the bars in the legend of the lanes',
+    ['is down', 'is paused', 'restart'].map(words => $('laneslegend').textContent.includes(words)),
+    ['kill', 'pause', 'start'].map(event => has(event)),
+  );
+  expect(
+    'whether a kill empties a node',
+    $('replaynote').textContent.includes('A killed node is drawn empty'),
+    hasLosses(),
   );
   expect('what a fill means', legend.includes('all values received'), !truth.showsReads);
 

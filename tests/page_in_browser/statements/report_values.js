@@ -42,10 +42,13 @@ const checkValueDetails = (value, gain) => {
   );
   if (lacksCarriers()) return;
 
-  const rows = [...gain.nodes].map(([node, {t: at, carrier}]) => {
-    const source = carrier ? `${kindOfMessage(carrier)} from ${carrier.src}` : 'its client';
-    return `+${inMillis(at - t)}|${node}|${source}`;
-  });
+  const wordRow = ([node, {t: at, carrier, isBack}]) => {
+    const own = isBack ? 'seen here' : 'its client';
+    const source = carrier ? `${kindOfMessage(carrier)} from ${carrier.src}` : own;
+    const again = wordIf('a value that comes back', isBack, ', after a restart');
+    return `+${inMillis(at - t)}|${node}|${source}${again}`;
+  };
+  const rows = [...gain.nodes, ...findReturns(value)].map(wordRow);
   expect('the arrivals of a value', rowsOf(rest.at(-1)), ['after|node|source', ...rows]);
 };
 
@@ -59,10 +62,28 @@ const checkPickedValue = (value, {request, nodes}, t) => {
     written.find(text => text.includes('has reached')),
     `value ${value} has reached ${bound}${reached.length} of ${counted(truth.nodes.length, 'node')}`,
   );
+
+  const held = new Map(reached.map(([node]) => [node, gainsOfLife(node, t).get(value)]));
+  const delays = [...held.values()].filter(Boolean).map(it => (it.t - request.t) / 1000);
   expect(
     'the delays beside the nodes',
     written.filter(text => /^\+\d/.test(text)).sort(),
-    reached.map(([, it]) => `+${Math.round((it.t - request.t) / 1000)}`).sort(),
+    delays.map(it => `+${Math.round(it)}`).sort(),
+  );
+
+  const isShown = node => {
+    const final = truth.finals.get(node);
+    const isRead = final?.t <= t && isInRead(final, value);
+    return Boolean(held.get(node) || wordIf('a kept value', isKept(node, value, t), 1) || isRead);
+  };
+  const unseen = truth.nodes.filter(node => held.has(node) && !isShown(node));
+  const words = `not seen since a kill: ${listed(unseen)}`;
+  expect(
+    'where a kill may have erased a value',
+    [written, $('tree').ariaLabel.split(/\. |\.$/)].map(texts =>
+      texts.filter(text => /since a kill/.test(text)).map(text => text.toLowerCase()),
+    ),
+    Array(2).fill(wordIf('an erased value', unseen.length, [words]) || []),
   );
 
   const carriers = flightsAt(t).filter(
@@ -72,10 +93,10 @@ const checkPickedValue = (value, {request, nodes}, t) => {
   expect('the messages with a value', $('underwayhead').textContent, `In flight: ${count}`);
   expect('the same for screen readers', $('tree').ariaLabel.includes(` ${count} in flight`), true);
 
+  const fills = drawnFills();
   for (const [node, read] of truth.finals) {
-    const arrival = tree.arrived.find(([other]) => other === indexOf(node));
-    const isFilled = isInRead(read, value) && (nodes.get(node)?.t <= t || read.t <= t);
-    expect('the fill for a value', fillLevel(indexOf(node), arrival), Number(isFilled));
+    const isFilled = isInRead(read, value) && isShown(node);
+    expect('the fill for a value', [node, fills[indexOf(node)]], [node, Number(isFilled)]);
   }
 };
 

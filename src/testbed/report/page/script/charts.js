@@ -2,11 +2,12 @@
 // the reactions to the mouse and the keyboard.
 
 // Draws how many messages were sent at each time, with those that are retransmissions or did not
-// arrive in another colour.
+// arrive in another colour. Kills and pauses are above them.
 const drawOverview = () => {
   const [c, width, height] = prepareCanvas($('overview'));
   const [left, right] = [7, width - 7];
-  shadeCuts(c, t => left + (t / END) * (right - left), 0, height, left, right);
+  const positionOf = t => left + (t / END) * (right - left);
+  shadeCuts(c, positionOf, 0, height, left, right);
   const bins = Math.max(20, Math.floor((right - left) / 3));
   const counts = new Uint32Array(bins);
   const troubleCounts = new Uint32Array(bins);
@@ -16,13 +17,24 @@ const drawOverview = () => {
     counts[bin]++;
     troubleCounts[bin] += isTrouble;
   }
-  const scale = (height - 8) / Math.max(1, ...counts);
+  const scale = (height - (absences.flat().length ? 16 : 8)) / Math.max(1, ...counts);
   for (let bin = 0; bin < bins; bin++) {
     const x = left + (bin * (right - left)) / bins;
     c.fillStyle = colours.edge;
     c.fillRect(x, height - counts[bin] * scale, 2, counts[bin] * scale);
     c.fillStyle = colours.cut;
     c.fillRect(x, height - troubleCounts[bin] * scale, 2, troubleCounts[bin] * scale);
+  }
+  drawOverviewAbsences(c, positionOf);
+};
+
+// Draws each kill and pause as its sign, with a bar that lasts until the nodes are back.
+const drawOverviewAbsences = (c, positionOf) => {
+  const sorted = absences.flat().sort((a, b) => a.start - b.start);
+  const spans = new Map(sorted.map(each => [`${each.start} ${each.end}`, each]));
+  for (const {isDown, start, end} of spans.values()) {
+    drawAbsenceBar(c, isDown, positionOf(start), positionOf(Math.min(end, END)), 8);
+    drawAbsenceSign(c, isDown, positionOf(start), 8, 4.5);
   }
 };
 

@@ -63,8 +63,12 @@ const listMoments = () => {
   const before = (t, time) => Math.max(0, t - time);
   const moments = [[0, 'the start']];
   if (arrivals.size) moments.push([before(firstItemTime, 1000), `the first ${ITEM}`]);
-  for (const {start, isDown, kind} of nodeFaults)
-    moments.push([before(start, 1e5), `${isDown ? 'kill' : 'pause'}, ${kind}`]);
+  events.kind.forEach((kind, event) => {
+    if (kind < KILL) return;
+    const verb = kind === START ? 'restart' : EVENTS[kind];
+    const victims = nameVictims(nodeChanges[events.index[event]].nodes);
+    moments.push([before(eventTimes[event], 1e5), `${verb} ${victims}`]);
+  });
   cuts.forEach(({start, end, kind}, k) => {
     moments.push([before(start, 1e5), `partition ${k + 1}, ${kind}`]);
     if (end < Infinity) moments.push([before(end, 1e5), `heal ${k + 1}`]);

@@ -24,12 +24,11 @@ const NODE_VERBS = {
   [PAUSE]: ['is paused', 'are paused'],
   [RESUME]: ['resumes', 'resume'],
 };
-const describeNodes = (nodes, kind) => {
-  let names = nodes.map(nodeName).join(', ') || 'no node';
-  if (nodes.length === nodeCount) names = 'all nodes';
-  else if (nodes.length > 4) names = plural(nodes.length, 'node');
-  return `${names} ${NODE_VERBS[kind][nodes.length > 1 ? 1 : 0]}`;
+const nameVictims = nodes => {
+  if (nodes.length === nodeCount) return 'all nodes';
+  return nodes.length > 4 ? plural(nodes.length, 'node') : nodes.map(nodeName).join(', ') || 'no node';
 };
+const describeNodes = (nodes, kind) => `${nameVictims(nodes)} ${NODE_VERBS[kind][nodes.length > 1 ? 1 : 0]}`;
 
 const describeRequest = i => {
   const [client, node] = ['c' + requests.client[i], nodeName(requests.node[i])];

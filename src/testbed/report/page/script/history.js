@@ -83,15 +83,20 @@ const addWaitingItem = (link, item, t) => {
   changeLink(link, t, link => link.waiting.add(item));
 };
 
+const hasEverHeld = (node, item) => memories[node].some(({items}) => items.has(item));
+
 // A node stores an item, and will send it to all neighbours except the one from which it came.
 // `source` and `message` are -1 if the item did not come from another node.
 const storeItem = (node, item, t, source = -1, message = -1) => {
-  if (storedItems[node].has(item)) return;
-  storedItems[node].add(item);
-  storeTimes[node].push(t);
+  const {items, storeTimes} = memories[node].at(-1);
+  if (items.has(item)) return;
+
+  const arrival = [node, t, message];
   if (!arrivals.has(item)) arrivals.set(item, []);
-  const isBack = isStar && killCounts[node] && arrivals.get(item).some(([other]) => other === node);
-  if (!isBack) arrivals.get(item).push([node, t, message]);
+  if (!hasEverHeld(node, item)) arrivals.get(item).push(arrival);
+  items.set(item, arrival);
+  storeTimes.push(t);
+
   if (!hasQueues) return;
   for (const other of neighbours[node])
     if (other !== source) addWaitingItem(linkBetween(node, other), item, t);
@@ -99,9 +104,11 @@ const storeItem = (node, item, t, source = -1, message = -1) => {
 
 const handleSend = (i, t) => {
   const [src, dest, kind] = [messages.src[i], messages.dest[i], messages.kind[i]];
-  // An item may be first visible when the node that created it sends it.
+  // An item may be first visible when the node that created it sends it, and so may one that a
+  // node has kept through a kill.
   for (const item of messages.items[i])
-    if (isNumbered || requests.node[addRequests.get(item)] === src) storeItem(src, item, t);
+    if (isNumbered || requests.node[addRequests.get(item)] === src || hasEverHeld(src, item))
+      storeItem(src, item, t);
   if (kind === DIGEST) addNote(t, src, 'sync', dest);
   const link = linkBetween(src, dest);
   if (!link && isHubcast && kind !== ACK && kind !== OTHER) {
@@ -153,7 +160,7 @@ const checkIncarnation = (link, incarnation, t) => {
 
   const offset = link.sent + 1;
   changeLink(link, t, link => Object.assign(link, {acked: offset, sent: offset, received: 0}));
-  for (const item of hasQueues ? storedItems[link.from] : [])
+  for (const item of hasQueues ? memories[link.from].at(-1).items.keys() : [])
     if (!link.waiting.has(item)) addWaitingItem(link, item, t);
 };
 
@@ -172,9 +179,9 @@ const receiveSegment = (link, i) => {
   link.ahead = link.ahead.filter(([from]) => from > link.received);
 };
 
-// A node that is killed loses its streams and its suspects. The star also loses its values.
-const handleKill = (node, t) => {
-  if (isStar) storedItems[node].clear();
+// A node that is killed loses its streams and its suspects. Only a journal is known to keep its items.
+const handleKill = (node, t, hasJournals) => {
+  if (!hasJournals) memories[node].push(newMemory(t));
   for (const other of neighbours[node]) {
     dropBatch(directionTo(node, other), t);
     const empty = {sent: 0, acked: 0, received: 0, isSuspect: false, waiting: new Set(), theirs: undefined};
@@ -193,7 +200,7 @@ const handleReply = (i, t) => {
   replyTimes[i] = t;
   const [node, shown] = [requests.node[i], requests.shown[i]];
   if (requests.type[i] === ADD_REQUEST && isAcknowledged(i)) storeItem(node, requests.value[i], t);
-  if (showsReads && shown >= 0) reads[node].push({t, shown, of: upperBound(addTimes, t)});
+  if (showsReads && shown >= 0) memories[node].at(-1).reads.push({t, shown, of: upperBound(addTimes, t)});
 };
 
 const handleCut = (i, t) => {
@@ -203,13 +210,12 @@ const handleCut = (i, t) => {
 };
 
 const beginAbsences = (i, t, isDown) => {
-  const {kind, nodes} = nodeChanges[i];
-  nodeFaults.push({isDown, kind, nodes, start: t});
+  const {nodes, hasJournals} = nodeChanges[i];
   for (const node of nodes) {
     const last = absences[node].at(-1);
     if (last?.end === Infinity) last.end = t;
-    absences[node].push({isDown, start: t, end: Infinity});
-    if (isDown) handleKill(node, t);
+    absences[node].push({isDown, hasJournals, start: t, end: Infinity});
+    if (isDown) handleKill(node, t, hasJournals);
   }
 };
 

@@ -52,6 +52,8 @@ const LEGEND_MARKS = {
     `<path d="M1 5h15v4h-15z" fill="var(--hold)" stroke="none"/>
      <path d="M16.5 3.5v7" stroke="var(--delta)" stroke-width="1.6"/>`,
   ],
+  down: ['cut', '<path d="M0 7h20" opacity="0.4" stroke-width="6"/>'],
+  paused: ['cut', '<path d="M1.5 7h18" stroke-dasharray="3 4" opacity="0.4" stroke-width="6"/>'],
   slot: ['edge', '<path d="M10 0v14" stroke-dasharray="2 2" fill="none" stroke-width="1.2"/>'],
   'suspect time': [
     'ink',

@@ -104,21 +104,47 @@ const batchAt = (batches, t) => {
 // The slots that each hub announces: {t, at, every}.
 const announcedSlots = Array.from({length: serverCount}, () => []);
 
-// The items of each node, and the times at which it received them.
-const storedItems = Array.from({length: serverCount}, () => new Set());
-const storeTimes = Array.from({length: serverCount}, () => []);
+// What the recording shows that a node holds. A kill begins a new memory, unless the node has a
+// journal. Another program may have a disk of its own, but only its reads and messages can show that.
+const newMemory = start => ({
+  start,
+  items: new Map(), // the arrival of each item, as in `arrivals`
+  storeTimes: [], // the times of those arrivals
+  reads: [], // the results of reads, if the report shows them: {t, shown, of}
+});
+const memories = Array.from({length: serverCount}, () => [newMemory(-Infinity)]);
+const memoryAt = (node, t) => memories[node].findLast(({start}) => start <= t);
+const countHeld = (node, t) => upperBound(memoryAt(node, t).storeTimes, t);
 
-// For each item, its arrival at each node: [node, time, message or -1].
+// Returns the arrival by which a node holds an item at a moment, if there is one.
+const arrivalAt = (node, item, t) => {
+  const arrival = memoryAt(node, t).items.get(item);
+  return arrival?.[1] <= t ? arrival : undefined;
+};
+
+// Whether a read since the node's last loss of memory is known to have returned the item.
+const hasReturned = (node, item, t) => {
+  const {start} = memoryAt(node, t);
+  const isProof = read => read?.node === node && start < read.t && read.t <= t && read.has(item);
+  return isProof(finalReads[node]) || readsAfterKills.some(isProof);
+};
+
+// For each item, its first arrival at each node: [node, time, message or -1].
 const arrivals = new Map([...addRequests.keys()].map(value => [value, []]));
 const startOf = item => requestTimes[addRequests.get(item)] ?? arrivals.get(item)?.[0][1];
 const countNodes = arrived => arrived.filter(([node]) => !isService(node)).length;
 
-// The results of the reads from each node, if the report shows them: {t, shown, of}.
-const reads = Array.from({length: serverCount}, () => []);
-const hasReads = () => reads.some(list => list.length);
-const readAt = (node, t) => reads[node].findLast(read => read.t <= t);
+// Returns the arrivals of an item at nodes that had been killed with it, in the order of time.
+const listReturns = item =>
+  memories
+    .flatMap(list => list.flatMap(({items}) => (items.has(item) ? [items.get(item)] : [])).slice(1))
+    .sort(([, t, message], [, otherTime, other]) => t - otherTime || message - other);
+
+const isRead = node => memories[node].some(({reads}) => reads.length);
+const hasReads = () => memories.some((_, node) => isRead(node));
+const readAt = (node, t) => memoryAt(node, t).reads.findLast(read => read.t <= t);
 // A node without a client is never read. After a PASS, it is filled by what it has received.
-const lacksReads = node => !isForeign && data.outcome === 'PASS' && !reads[node].length;
+const lacksReads = node => !isForeign && data.outcome === 'PASS' && !isRead(node);
 
 // Each message with its arrival, sorted by send time: [message, time, fate, event]. A duplicated
 // message arrives twice, and one that is still in flight has no fate or event.
@@ -128,12 +154,10 @@ const flights = [];
 const cuts = [];
 const cutAt = t => cuts.find(cut => cut.start <= t && t < cut.end);
 
-// The times at which each node was down or paused: {isDown, start, end}.
+// The times at which each node was down or paused: {isDown, hasJournals, start, end}.
 const absences = Array.from({length: serverCount}, () => []);
 const absenceAt = (node, t) => absences[node].find(each => each.start <= t && t < each.end);
-
-// The kills and pauses: {isDown, kind, nodes, start}.
-const nodeFaults = [];
+const nameAbsence = ({isDown}) => (isDown ? 'down' : 'paused');
 
 // The events and decisions of nodes: {t, end, node, what, peers, detail}. `what` is the name of a
 // log event.

@@ -4,7 +4,7 @@ const nodeDetails = node => {
   if (isForeign) return foreignNodeDetails(node);
   const {t} = state;
   const name = nodeName(node);
-  const [count, total] = [upperBound(storeTimes[node], t), upperBound(addTimes, t)];
+  const [count, total] = [countHeld(node, t), upperBound(addTimes, t)];
   let role = `a leaf of ${nodeName(parentOf(node))}`;
   if (node === root) role = isStar ? 'the hub' : 'the root hub';
   else if (isHub(node)) role = 'a hub';
@@ -31,7 +31,7 @@ const nodeDetails = node => {
   explanation.style.marginTop = '8px';
   return [
     pickedHeading(hasTree ? `Node ${name}, ${role}` : `Node ${name}`),
-    paragraph(holdings + describeLastRead(node)),
+    paragraph(describeLife(node) + holdings + describeLastRead(node)),
     scrollingTable('links', columns, rows),
     explanation,
   ];
@@ -48,8 +48,22 @@ const foreignNodeDetails = node => {
   const text = `Until ${formatSeconds(t)} it has sent ${plural(sent, 'message')} to other nodes and services, and received ${formatNumber(received)}.`;
   return [
     pickedHeading((isService(node) ? 'Service ' : 'Node ') + nodeName(node)),
-    paragraph(text + describeLastRead(node)),
+    paragraph(describeLife(node) + text + describeLastRead(node)),
   ];
+};
+
+/** @type {(node: number) => string} Its last restart and its present absence, each with a space after it. */
+const describeLife = node => {
+  const absence = absenceAt(node, state.t);
+  const kill = absences[node].findLast(({isDown, start}) => isDown && start <= state.t);
+
+  let text = '';
+  if (kill && kill !== absence) {
+    const journal = kill.hasJournals ? ', with its journal' : '';
+    text += `It was killed at ${formatSeconds(kill.start)}, and restarted at ${formatSeconds(kill.end)}${journal}. `;
+  }
+  if (absence) text += `It has been ${nameAbsence(absence)} since ${formatSeconds(absence.start)}. `;
+  return text;
 };
 
 /** @type {(node: number) => string} A sentence that starts with a space, or nothing. */
@@ -79,16 +93,19 @@ const itemDetails = item => {
     return [heading, paragraph(`The replay ends before any such ${ITEM}.`), ...explainMissingTrace(item)];
   }
   const [start, count, request] = [startOf(item), countNodes(own), addRequests.get(item)];
-  const rows = own.map(([node, t, message]) => {
+  const all = [...own, ...listReturns(item)];
+  const rows = all.map(([node, t, message], k) => {
+    const again = k < own.length ? '' : ', after a restart';
     let source = isNumbered ? 'created here, or first seen here' : 'its client';
+    if (again) source = 'seen here' + again;
     if (message >= 0) {
-      const text = `${kindName(message)} from ${nodeName(messages.src[message])}`;
+      const text = `${kindName(message)} from ${nodeName(messages.src[message])}${again}`;
       source = textButton(text, () => pickMessage(message));
     }
     return ['+' + formatMillis(t - start), nodeName(node), source];
   });
   const table = scrollingTable('spread', ['after', 'node', 'source'], rows);
-  own.forEach(([, t], k) => table.querySelectorAll('tbody tr')[k].classList.toggle('later', t > state.t)); // prettier-ignore
+  all.forEach(([, t], k) => table.querySelectorAll('tbody tr')[k].classList.toggle('later', t > state.t)); // prettier-ignore
   const beginning =
     request === undefined
       ? `${itemText(item)}. First seen at ${nodeName(own[0][0])} at ${formatSeconds(start)}.`

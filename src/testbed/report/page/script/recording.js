@@ -23,7 +23,7 @@ const messages = table('id text body src dest kind type items repeats');
 const requests = table('text answer reply id node client type value shown isDelayed');
 const dequeued = new Set(lines.filter(({event}) => event === 'dequeue').map(({id}) => id));
 const recordedCuts = [];
-const nodeChanges = []; // {kind, nodes} of each kill, start, pause and resume
+const nodeChanges = []; // {kind, nodes, hasJournals} of each kill, start, pause and resume
 const logEvents = []; // {t, node, what, peer, detail}; `what` is `log` for a line without an event
 let hasNodeLogs = false; // whether the logs show which neighbours a node suspects
 const messageTypes = []; // of another program
@@ -194,14 +194,14 @@ const addLogLine = line => {
 
 const addLine = line => {
   if (typeof line === 'string') return addLogLine(line);
-  const {t, event, id, message, kind, src_dest: pairs, nodes, text} = line;
+  const {t, event, id, message, kind, src_dest: pairs, nodes, journals: hasJournals, text} = line;
   if (event === 'kill') for (const node of nodes) killCounts[node]++;
   if (event === 'send') addMessage(t, id, message, text.slice(text.indexOf('"message":') + 10, -1));
   else if (event === 'recv' || event === 'drop') {
     if (messageIndices.has(id)) addEvent(t, EVENTS.indexOf(event), messageIndices.get(id), line);
   } else if (event === 'cut') addEvent(t, CUT, recordedCuts.push({kind, pairs}) - 1);
   else if (event === 'heal') addEvent(t, HEAL, recordedCuts.length - 1);
-  else if (nodes) addEvent(t, EVENTS.indexOf(event), nodeChanges.push({kind, nodes}) - 1);
+  else if (nodes) addEvent(t, EVENTS.indexOf(event), nodeChanges.push({kind, nodes, hasJournals}) - 1);
   lineCount++;
 };
 lines.forEach(addLine);

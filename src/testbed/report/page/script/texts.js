@@ -133,7 +133,7 @@ const listNotes = () => {
 };
 
 const describeTree = flights => {
-  const {t, suspectLinks, backupHubs, hub} = state;
+  const {t, suspectLinks, backupHubs, hub, unseen} = state;
   const cut = cutAt(t);
   const parts = [`${countFlights(flights)} in flight`];
   if (ADD_REQUEST) parts.unshift(`${plural(upperBound(addTimes, t), ITEM)} so far`);
@@ -141,8 +141,14 @@ const describeTree = flights => {
     const directions = plural(cut.pairs.size, 'direction') + (hasTree ? ' of the tree' : '');
     parts.push(`partition ${cut.kind} with ${directions} cut`);
   } else parts.push('no partition');
+  const absent = [...absences.keys()].filter(node => absenceAt(node, t));
+  for (const name of ['down', 'paused']) {
+    const nodes = absent.filter(node => nameAbsence(absenceAt(node, t)) === name);
+    if (nodes.length) parts.push(`${name}: ${listNodes(nodes)}`);
+  }
   if (suspectLinks) parts.push(`${plural(suspectLinks, 'link')} suspect`);
   if (backupHubs.length) parts.push(`backup hub: ${listNodes(backupHubs)}`);
   const picture = hasTree ? 'The tree' : 'The nodes';
-  return `${picture} at ${formatSeconds(t)}: ${parts.join(', ')}.${hub ? ` ${hub}.` : ''}`;
+  const summary = `${picture} at ${formatSeconds(t)}: ${parts.join(', ')}`;
+  return [summary, hub, unseen && capitalize(unseen)].filter(Boolean).join('. ') + '.';
 };

@@ -71,8 +71,10 @@ const drawTree = () => {
     y: node => height / 2 + head + positions[node][1] * scale,
     markSize: isTalk ? (radius < 14 ? 5 : 7) : Math.max(2.5, Math.min(5, radius * 0.34)),
     cut: cutAt(state.t),
-    // The arrivals of the picked item until now; null if none is picked.
+    // The first arrivals of the picked item until now; null if none is picked.
     arrived: pickedArrivals && pickedArrivals.filter(([, t]) => t <= toldTime),
+    // The arrival by which each node holds it now, if any.
+    held: memories.map((_, node) => arrivalAt(node, state.item, toldTime)),
   };
   treeMarks = [];
   drawEdges();
@@ -91,9 +93,9 @@ const isEdgeCut = (a, b) => {
 };
 
 const drawEdges = () => {
-  const {c, x, y, radius, arrived} = tree;
+  const {c, x, y, radius, held} = tree;
   const route = new Set();
-  for (const [node, , message] of arrived ?? [])
+  for (const [node, , message] of held.filter(Boolean))
     if (message >= 0) route.add(pairKey(messages.src[message], node));
   c.lineCap = 'round';
   for (const [a, b] of edges) {
@@ -193,42 +195,42 @@ const isCutOff = node => {
   return false;
 };
 
-/** @type {(node: number, hasArrived: boolean) => boolean} A node may lose what has reached it. */
-const keepsPickedItem = (node, hasArrived) => {
-  const read = finalReads[node];
-  if (read) return read.has(state.item) && (hasArrived || read.t <= tree.t);
-  return hasArrived && !data.wrong_items?.includes(itemText(state.item));
+/** @type {(node: number) => boolean} Whether the picked item is in the node's present memory. */
+const showsPickedItem = node => Boolean(tree.held[node]) || hasReturned(node, state.item, tree.t);
+
+/** @type {(node: number) => boolean} A node may lose what has reached it. */
+const keepsPickedItem = node => {
+  const isKept = finalReads[node]?.has(state.item) ?? !data.wrong_items?.includes(itemText(state.item));
+  return isKept && showsPickedItem(node);
 };
 
 // The part of a node that is filled. It is the share of the items that the node has or, for another
 // program, that its last read has shown. If an item is picked, it is all or nothing.
-const fillLevel = (node, arrival) => {
-  if (tree.arrived) return keepsPickedItem(node, Boolean(arrival)) ? 1 : 0;
+const fillLevel = node => {
+  if (tree.arrived) return keepsPickedItem(node) ? 1 : 0;
   if (showsReads && !lacksReads(node)) {
     const read = readAt(node, tree.t);
     return read?.of ? read.shown / read.of : 0;
   }
   const total = upperBound(addTimes, tree.t);
-  return total ? upperBound(storeTimes[node], tree.t) / total : 0;
+  return total ? countHeld(node, tree.t) / total : 0;
 };
 
 const drawNodes = () => {
-  const {c, x, y, t, radius, radiusOf, arrived} = tree;
+  const {c, x, y, t, radius, radiusOf, held} = tree;
   const takenPlaces = []; // of names beside their node
   for (let node = 0; node < serverCount; node++) {
     const size = radiusOf(node);
-    const arrival = arrived?.find(([other]) => other === node);
     const absence = absenceAt(node, t);
     const isApart = isCutOff(node);
     const isPicked = node === state.node;
-    c.fillStyle = absence ? colours.edge : colours.panel;
+    c.fillStyle = colours.panel;
     fillCircle(c, x(node), y(node), size);
-    if (absence) drawAbsence(node, absence);
-    else fillNode(node, fillLevel(node, arrival));
+    fillNode(node, fillLevel(node));
     c.lineWidth = isPicked ? 3 : 1.4;
     if (isPicked) c.strokeStyle = colours.ink;
     else if (isApart) c.strokeStyle = colours.cut;
-    else c.strokeStyle = arrival ? colours.delta : colours.soft;
+    else c.strokeStyle = held[node] ? colours.delta : colours.soft;
     c.setLineDash(isApart && !isPicked ? [3, 3] : []);
     drawRing(c, x(node), y(node), size);
     c.setLineDash([]);
@@ -237,21 +239,28 @@ const drawNodes = () => {
     if (state.backupHubs.includes(node)) drawRing(c, x(node), y(node), size + 3);
     c.strokeStyle = colours.ink;
     if (decisions[state.decision]?.node === node) drawRing(c, x(node), y(node), size + 5);
-    if (radius >= 8 || isTalk) writeAtNode(node, arrival, isApart, takenPlaces);
+    if (absence) drawAbsence(node, absence);
+    if (radius >= 8 || isTalk) writeAtNode(node, isApart, takenPlaces);
   }
 };
 
-// A node that is down has a cross. A paused one has two bars, as on a player.
+// The sign of an absence is on the rim of a node, away from its name, its number, its clients, and
+// the messages that wait for it.
 const drawAbsence = (node, {isDown}) => {
   const {c, x, y, radiusOf} = tree;
-  const size = radiusOf(node) * 0.62;
+  const radius = radiusOf(node);
+  const [right, down] = node === centre ? [0, -1] : positions[node];
+  const angle = Math.atan2(down, right) - 1;
+  const signX = x(node) + Math.cos(angle) * radius * 1.3;
+  const signY = y(node) + Math.sin(angle) * radius * 1.3;
+  const size = Math.max(2, radius * 0.3);
+
+  c.fillStyle = colours.panel;
   c.strokeStyle = colours.cut;
-  c.lineWidth = isDown ? 2 : 2.6;
-  if (isDown) return drawCross(c, x(node), y(node), size);
-  for (const side of [-0.4, 0.4]) {
-    const barX = x(node) + side * size;
-    drawLine(c, barX, y(node) - size, barX, y(node) + size);
-  }
+  c.lineWidth = 1.2;
+  fillCircle(c, signX, signY, size * 1.75);
+  drawRing(c, signX, signY, size * 1.75);
+  drawAbsenceSign(c, isDown, signX, signY, size);
 };
 
 const fillNode = (node, level) => {
@@ -267,20 +276,21 @@ const fillNode = (node, level) => {
 
 // The number beside a node: how many items it lacks, or after how many milliseconds the picked item
 // arrived. For another program, it is the result of the last read.
-const numberAtNode = (node, arrival) => {
+const numberAtNode = node => {
   const {t, arrived} = tree;
+  const arrival = tree.held[node];
   if (arrived) return arrival ? '+' + Math.round((arrival[1] - startOf(state.item)) / 1000) : '';
   if (showsReads) {
     const read = readAt(node, t);
     return read?.shown || read?.of ? `${read.shown}/${read.of}` : '';
   }
-  const missing = upperBound(addTimes, t) - upperBound(storeTimes[node], t);
+  const missing = upperBound(addTimes, t) - countHeld(node, t);
   return missing > 0 ? '\u2212' + missing : '';
 };
 
 // Writes the name of a node into its circle, and a number beside it. In a talk, a name that does
 // not fit into the circle is beside it instead, if the node has a lane.
-const writeAtNode = (node, arrival, isApart, takenPlaces) => {
+const writeAtNode = (node, isApart, takenPlaces) => {
   const {c, x, y, radius, radiusOf, arrived} = tree;
   const size = radiusOf(node);
   const isOutside = isTalk && size < 14;
@@ -290,7 +300,7 @@ const writeAtNode = (node, arrival, isApart, takenPlaces) => {
   alignText(c, 'center', 'middle');
   const hasNameBeside = isOutside || isService(node);
   if (!hasNameBeside) c.fillText(nodeName(node), x(node), y(node) + 0.5);
-  const text = hasNameBeside ? nodeName(node) : numberAtNode(node, arrival);
+  const text = hasNameBeside ? nodeName(node) : numberAtNode(node);
   if (!text) return;
   setFont(c, textSize(radius < 13 ? 10 : 11.5), 500);
   c.fillStyle = arrived ? colours.delta : isApart ? colours.cut : colours.soft;
@@ -476,6 +486,7 @@ const drawCorners = () => {
   }
   if (!isNarrow) c.textAlign = 'right';
   state.hub = '';
+  state.unseen = describeUnseen();
   if (arrivals.has(state.item)) {
     setFont(c, textSize(13), 600);
     c.fillStyle = colours.delta;
@@ -484,6 +495,7 @@ const drawCorners = () => {
     setFont(c, textSize(12));
     c.fillStyle = colours.soft;
     if (!isNarrow) c.fillText(ARRIVAL_KEY, right, top + 17);
+    if (state.unseen) drawOutlinedText(c, state.unseen, right, tree.height - 6, 3);
   } else if (hasQueues && serverCount > 1) {
     state.hub = describeHub();
     setFont(c, textSize(12.5));
@@ -492,11 +504,17 @@ const drawCorners = () => {
   }
 };
 
+// Lists the nodes that the picked item has reached, but of which nothing shows that they still hold it.
+const describeUnseen = () => {
+  const nodes = (tree.arrived ?? []).map(([node]) => node).filter(node => !showsPickedItem(node));
+  return nodes.length ? `not seen since a kill: ${listNodes(nodes.sort((a, b) => a - b))}` : '';
+};
+
 // Describes what the root does: when it flushes its batch, or that it has none.
 const describeHub = () => {
   const name = nodeName(root);
   const absence = absenceAt(root, state.t);
-  if (absence) return `${name} is ${absence.isDown ? 'down' : 'paused'}`;
+  if (absence) return `${name} is ${nameAbsence(absence)}`;
   const batch = batchAt(directionsToLeaves[root].batches, state.t);
   // The report may end before the flush.
   const states = neighbours[root].map(leaf => linkAt(linkBetween(root, leaf), state.t));
