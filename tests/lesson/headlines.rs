@@ -11,7 +11,8 @@ const TIMERS: [&str; 3] = ["BATCH_TIME", "ACK_DELAY", "RETRANSMIT_AFTER"];
 /// The number after `label`, on the first line of a file that starts with it.
 fn read_number(path: &str, label: &str) -> f64 {
     let text = read(path);
-    let rest = text.lines().find_map(|line| line.strip_prefix(label));
+    let mut lines = text.lines().map(|line| line.trim_start_matches("pub "));
+    let rest = lines.find_map(|line| line.strip_prefix(label));
     let number = rest.and_then(|it| it.trim().split([' ', ')']).next()?.parse().ok());
     number.unwrap_or_else(|| panic!("{path} has no number after {label:?}; update {}", file!()))
 }

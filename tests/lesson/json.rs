@@ -17,7 +17,8 @@ fn the_lessons_file_is_the_stars_plus_helpers() {
 #[test]
 fn fields_are_found_by_key_and_missing_ones_are_null() {
     let body = parse(r#"{"ids":0,"ids":["n0"]}"#).unwrap();
-    assert_eq!(body, object([("ids", array(&[string("n0")]))]));
+    let ids = array(&[string("n0")]);
+    assert_eq!(body, object([("ids", number(0)), ("ids", ids)]));
     assert_eq!(body["ids"].items()[0].text(), "n0");
     assert_eq!(number(12).count(), 12);
     assert_eq!(body["other"]["deeper"], Json::Null);
