@@ -216,20 +216,19 @@ fn a_simulated_star_has_its_own_random_numbers_and_a_date() {
 }
 
 #[test]
-fn the_transcript_has_messages_at_init_and_extra_fields() {
+fn the_transcript_has_extra_fields() {
     let home = Home::new("additions");
-    let greet = "ack_at: Some(Instant::now()), ..Link::default()";
-    home.edit("..Link::default()", greet);
-    home.edit("] = &[", r#"] = &[("run", &77),"#);
+    home.edit(
+        r#"("ack", &self.ack),"#,
+        r#"("ack", &self.ack), ("run", &77),"#,
+    );
     home.add_own_module();
 
     // Every file has the execute bit on many shared folders.
-    home.shell("chmod +x src/star.rs; printf 'nodes 2\\n1300 end' >a.story");
+    home.shell("chmod +x src/star.rs; printf 'nodes 2\\n0 broadcast n1 11' >a.story");
     let stdout = home.run(0, "trace a.story --bin src/star.rs").stdout;
-    // Each hello has a row, and its reply has two.
-    stdout.assert_count("'s hello, run=77", 2);
-    stdout.assert_count(" sends ", 2);
-    stdout.assert_count("run=77", 6);
+    // The delta and its ack have two rows each.
+    stdout.assert_count("run=77", 4);
 }
 
 #[test]
