@@ -14,9 +14,9 @@ const DISAGREEMENTS: &str = r"(() => {
   let sent = 0;
   const rules = [
     [/^a client sends n\d the value (\d+)/, value => given.push(value)],
-    [/^a client sends n(\d) the value (\d+); n\d replies (?:ok|immediately)/, (node, value) => has[node].add(value)],
-    [/^n(\d) receives ([^:(]*?) from/, (node, what) => numbers(what).forEach(value => has[node].add(value))],
-    [/^n\d (?:sends|retransmits) .* to n\d/, () => sent++],
+    [/^a client sends n(\d) the value (\d+); n\d[a-z]? replies (?:ok|immediately)/, (node, value) => has[node].add(value)],
+    [/^n(\d)[a-z]? receives ([^:(]*?) from/, (node, what) => numbers(what).forEach(value => has[node].add(value))],
+    [/^n\d[a-z]? (?:sends|retransmits) .* to n\d/, () => sent++],
     [/^KILL: n(\d)/, node => (down.add(Number(node)), has[node].clear())],
     [/^START: n(\d)/, node => down.delete(Number(node))],
     [/^CUT: n0 and n(\d)/, leaf => cut.add(`link-0-${leaf}`)],

@@ -135,13 +135,18 @@ const findLives = (truth, message, event) => {
   const {to, index, endIndex, body} = message;
   const isInit = ({message}) => message?.body.type === 'init_ok';
   const findInit = delta =>
-    truth.events.findLast(it => it.index < delta.index && isInit(it) && it.message.src === delta.src);
+    truth.events.findLast(
+      it => it.index < delta.index && isInit(it) && it.message.src === delta.src,
+    );
   const now = event === 'send' ? index : endIndex;
   const nameSender = delta => truth.life(delta.from, findInit(delta).index, now);
 
-  const owner = truth.messages.find(each => each.from === to && each.body.incarnation === body.yours);
+  const owner = truth.messages.find(
+    each => each.from === to && each.body.incarnation === body.yours,
+  );
   const ackFor = owner && nameSender(owner) !== truth.life(to, now) ? nameSender(owner) : '';
-  const ends = event === 'send' ? [nameSender(message)] : [truth.life(to, now), nameSender(message)];
+  const ends =
+    event === 'send' ? [nameSender(message)] : [truth.life(to, now), nameSender(message)];
   return [[...ends, ackFor].filter(name => /\d[a-z]/.test(name)), ackFor];
 };
 
