@@ -9,7 +9,8 @@ use hubcast::json::Json;
 /// A line of one of a run's files.
 pub type Line = Json<'static>;
 
-/// What a command printed and recorded. Times are in microseconds.
+/// What a command printed and recorded. Times are in microseconds, and a story's count from its
+/// beginning.
 pub struct Recording {
     status: Option<i32>,
     pub screen: String,
@@ -37,13 +38,26 @@ impl Recording {
             return Err(String::from_utf8(output.stderr).unwrap());
         }
 
-        Ok(Recording {
+        let mut recording = Recording {
             status: output.status.code(),
             screen: String::from_utf8(output.stdout).unwrap(),
             results: read_lines(&dir.join("results.json")).remove(0),
             history: read_lines(&dir.join("history.jsonl")),
             messages: read_lines(&dir.join("messages.jsonl")),
-        })
+        };
+        recording.start_clock_with_story();
+        Ok(recording)
+    }
+
+    fn start_clock_with_story(&mut self) {
+        let begin = self.times(&["begin"]).next().unwrap_or(0);
+        for line in self.history.iter_mut().chain(&mut self.messages) {
+            let shifted = time(line) - begin;
+            if let Json::Object(members) = line {
+                members.retain(|(name, _)| name != "t");
+                members.push(("t".into(), Json::Int(shifted)));
+            }
+        }
     }
 
     pub fn has_passed(&self) -> bool {

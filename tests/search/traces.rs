@@ -103,16 +103,11 @@ impl<'a> Spread<'a> {
             .split_once(&format!("\nvalue {}", self.value))
             .unwrap();
 
-        // A story's rows count from its beginning, and the recording from the nodes' start.
-        let begin = self.run.times(&["begin"]).next().unwrap_or(0);
-
         // A story's trace also counts the drops of other messages, if it has no room to show them.
-        let mut drops = self.list_drops(rows.contains("not shown:"));
-        drops.iter_mut().for_each(|at| *at -= begin);
+        let drops = self.list_drops(rows.contains("not shown:"));
 
         let mut checks = Vec::new();
-        for (shown, row) in read_rows(rows) {
-            let at = begin + shown;
+        for (at, row) in read_rows(rows) {
             if let Some((receivers, rest)) = row.split_once(" it from ") {
                 let (src, receivers) = (list_nodes(rest)[0], list_nodes(receivers));
                 let period = at - ROUNDING..=at + MERGE_WINDOW * receivers.len() as i64;
@@ -124,7 +119,7 @@ impl<'a> Spread<'a> {
                     }
                 }
             } else if let Some(count) = count_drops(&row) {
-                checks.push((DROPS, spans_drops(shown, &row, count, &drops)));
+                checks.push((DROPS, spans_drops(at, &row, count, &drops)));
             }
         }
 
