@@ -88,19 +88,19 @@ fn trace(dir: &Path, program: &str) -> Vec<Json> {
     recording.lines().map(|line| parse(line).unwrap()).collect()
 }
 
-/// The offset, values and ack of each message between nodes, by link. That leaves out what the star
-/// needs for restarts: its two other fields, and its hellos without values.
+/// The offset, values and ack of each message between nodes since the story began, by link.
 fn group_by_link(events: &[Json]) -> BTreeMap<String, Vec<[String; 3]>> {
     let mut links = BTreeMap::<_, Vec<_>>::new();
-    for event in events {
+    for event in events
+        .iter()
+        .skip_while(|it| it["event"] != string("begin"))
+    {
         let (message, body) = (&event["message"], &event["message"]["body"]);
         let link = format!("{} {}", message["src"], message["dest"]);
-        let [offset, values, ack, yours] =
-            ["offset", "values", "ack", "yours"].map(|field| body[field].to_string());
+        let fields = ["offset", "values", "ack"].map(|field| body[field].to_string());
 
-        let is_lone_hello = yours == "0" && values == "[]";
-        if link.matches("\"n").count() == 2 && !is_lone_hello {
-            links.entry(link).or_default().push([offset, values, ack]);
+        if link.matches("\"n").count() == 2 {
+            links.entry(link).or_default().push(fields);
         }
     }
     links

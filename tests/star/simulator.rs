@@ -1,5 +1,6 @@
 //! Plays a story on real stars in memory, by the testbed's rules, so that `trace` shows the same run:
 //!
+//! - The story begins once the nodes have been running for a while.
 //! - A fault hits a message as it is sent, but a cut drops it as it arrives.
 //! - Nodes whose deadlines coincide wake one by one. Once one of them has sent a message, that
 //!   instant's events and arrivals happen, and only then do the others wake.
@@ -16,6 +17,9 @@ use crate::{Star, json};
 
 /// How long a message takes without a fault.
 const LATENCY: Ms = 100;
+
+/// How long the nodes run before a story, so that their first hellos are over.
+const HANDSHAKE: Ms = 10_000;
 
 /// No correct star comes near this many turns in one second.
 const MAX_TURNS: usize = 20_000;
@@ -86,12 +90,24 @@ impl Simulator {
             self.set_up(node, &topology, "topology_ok");
         }
         while self.transmit_next() {}
-        self.sent.clear();
+        while self.step(HANDSHAKE) {}
+        self.reset_clock();
 
         for (time, event) in story.timeline() {
             self.schedule(time, Queued::Event(event));
             self.calm_from = time;
         }
+    }
+
+    /// Makes the present time 0, and forgets what has been counted so far.
+    fn reset_clock(&mut self) {
+        let past = mem::take(&mut self.now);
+        self.start = self.start.map(|start| start + Duration::from_millis(past));
+        let queue = mem::take(&mut self.queue).into_iter();
+        self.queue = queue.map(|(time, queued)| (time - past, queued)).collect();
+
+        self.sent.clear();
+        self.turns.clear();
     }
 
     /// Runs until the clients see something, or until all has been calm for `patience`.

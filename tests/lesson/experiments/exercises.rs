@@ -113,7 +113,7 @@ fn each_failing_test_keeps_its_own_story_and_its_panic() {
 #[test]
 #[ignore = "builds the star's tests: ./run.sh lesson"]
 fn the_story_of_a_wrong_read_ends_with_that_read() {
-    let diff = "# src/star.rs\n+ self.values.clear();\n  for value in link.receive(now, delta) {";
+    let diff = "# src/star.rs\n+ self.values.clear();\n  for value in neighbour.receive(now, body, &self.values)? {";
     let [_, story, _] =
         Project::export("forgetful-star").fail(diff, "cargo test cluster::every_fate");
     story.assert_contains("0 broadcast n1 500\n1201 read n1\n1201 say ");

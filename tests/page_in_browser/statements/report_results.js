@@ -196,7 +196,10 @@ const checkJumps = () => {
   expect(
     'the moments to jump to',
     jumps.map(it => `${it.value} ${it.text}`).sort(),
-    truth.faults.map(wordJump).sort(),
+    truth.faults
+      .map(wordJump)
+      .filter((_, k) => truth.faults[k].nodes?.length !== 0)
+      .sort(),
   );
 };
 

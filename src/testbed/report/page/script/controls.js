@@ -66,8 +66,8 @@ const listMoments = () => {
   events.kind.forEach((kind, event) => {
     if (kind < KILL) return;
     const verb = kind === START ? 'restart' : EVENTS[kind];
-    const victims = nameVictims(nodeChanges[events.index[event]].nodes);
-    moments.push([before(eventTimes[event], 1e5), `${verb} ${victims}`]);
+    const {nodes} = nodeChanges[events.index[event]];
+    if (nodes.length) moments.push([before(eventTimes[event], 1e5), `${verb} ${nameVictims(nodes)}`]);
   });
   cuts.forEach(({start, end, kind}, k) => {
     moments.push([before(start, 1e5), `partition ${k + 1}, ${kind}`]);
