@@ -46,6 +46,30 @@ pub const CLUSTERS: &[Patch] = &[
         wrong: "now >= at + PATIENCE * 1000",
     },
     Patch {
+        name: "roll call: a voter greets at init",
+        file: JOIN,
+        right: "GREETING_DELAY: Duration = Duration::from_secs(1)",
+        wrong: "GREETING_DELAY: Duration = Duration::ZERO",
+    },
+    Patch {
+        name: "roll call: a request waits for the first greeting",
+        file: JOIN,
+        right: "self.has_contact || !self.waiting.is_empty()",
+        wrong: "self.has_contact",
+    },
+    Patch {
+        name: "roll call: a greeting prompts no other",
+        file: JOIN,
+        right: "self.has_contact || !self.waiting.is_empty()",
+        wrong: "!self.waiting.is_empty()",
+    },
+    Patch {
+        name: "roll call: greetings never back off",
+        file: JOIN,
+        right: "MAX_RETRY_DELAY: Duration = Duration::from_secs(5)",
+        wrong: "MAX_RETRY_DELAY: Duration = RETRY_DELAY",
+    },
+    Patch {
         name: "init_ok does not wait for the roll call",
         file: "src/hubcast/node/init.rs",
         right: "self.status().is_some()",
