@@ -219,23 +219,25 @@ fn slow_links_carry_a_large_value_about_once_under_load() {
 
 /// n1 stalls while it gets the value, so its leaves open bridges. They are too idle to stall in
 /// their turn, and learn that n1 has recovered only after they have got the value from it. If
-/// their deferrals had ended by then, they would all send it to n2.
+/// their deferrals had ended by then, the bridges would carry it too.
 #[test]
 fn idle_leaves_do_not_send_a_large_value_across_their_bridges() {
     const BYTES: usize = LARGE / 2;
-    let config = with_hubs(Name::Broadcast, Some(2));
-    let mut network = Network::with_config(config, Limits::default(), 12, ms(13));
-    network.bandwidth = Some(100_000);
+    for (origin, too_many_copies) in [(0, 2), (2, 3)] {
+        let config = with_hubs(Name::Broadcast, Some(2));
+        let mut network = Network::with_config(config, Limits::default(), 12, ms(13));
+        network.bandwidth = Some(100_000);
 
-    for number in 0..15 {
-        if number == 3 {
-            broadcast(&mut network, 2, BYTES);
+        for number in 0..15 {
+            if number == 3 {
+                broadcast(&mut network, origin, BYTES);
+            }
+            network.write(3, number, 0);
+            network.run(ms(2000));
         }
-        network.write(3, number, 0);
-        network.run(ms(2000));
+        (0..12).for_each(|node| assert_holds_after(&mut network, 0, node, 16));
+        network.assert_received_less(&Vec::from_iter(0..12), too_many_copies * BYTES);
     }
-    (0..12).for_each(|node| assert_holds_after(&mut network, 0, node, 16));
-    network.assert_received_less(&Vec::from_iter(0..12), 3 * BYTES);
 }
 
 #[test]
