@@ -4,6 +4,8 @@ use crate::test_text::Text;
 use crate::workloads::FindingKind;
 
 const WRITE_OK: &str = r#""type":"write_ok""#;
+const CAS_OK: &str = r#""type":"cas_ok""#;
+const REJECTED: &str = r#""type":"error","code":22"#;
 
 /// Asserts that the rows and facts contain these strings, in order.
 #[track_caller]
@@ -85,7 +87,7 @@ fn a_low_sum_is_shown_with_dropped_messages_and_no_increment() {
 fn the_cas_that_was_given_up_is_shown_even_if_the_node_replied_first() {
     let mut sample = Sample::new(&["n0", "n1"]);
     let cas = |from, to| format!(r#""type":"cas","key":"sum","from":{from},"to":{to}"#);
-    let (ok, error) = (r#""type":"cas_ok""#, r#""type":"error","code":22"#);
+    let (ok, error) = (CAS_OK, REJECTED);
     for (at, delta) in [(10, 20), (300, 4000)] {
         let add = format!(r#""op":"add","delta":{delta}"#);
         sample.add_op([at, at + 9], (0, "n0"), &add, "");
@@ -109,6 +111,105 @@ fn the_cas_that_was_given_up_is_shown_even_if_the_node_replied_first() {
     let explanation = crate::explain::causes::explain(&run, None).unwrap();
     assert_shows(&explanation, &["to=4000", "read_ok value=20"]);
     explanation.text(&run).assert_lacks("seq-kv may");
+}
+
+/// The rows for a sum that is too low. During n0's first add, `seq-kv` gives these `replies` to its
+/// `cas` calls. Two more adds succeed.
+fn rows_after_cas(replies: &[&str]) -> String {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    for (at, replies) in [(100, replies), (200, &[CAS_OK]), (300, &[CAS_OK])] {
+        sample.add_op([at, at + 50], (1, "n0"), r#""op":"add","delta":100"#, "");
+        for (at, reply) in (at + 1..).zip(replies) {
+            let cas = format!(r#""type":"cas","key":"sum","from":0,"to":{}"#, at / 100);
+            sample.call_service(at, "n0", "seq-kv", &cas, reply);
+        }
+    }
+    read_sum(&mut sample, 3, 3);
+    sample.explain(None).timeline().rows_text(200)
+}
+
+#[test]
+fn an_add_is_shown_if_all_its_updates_were_rejected() {
+    let (request, ack) = ("0.100 s  c1 -> n0", "0.150 s  n0 -> c1");
+    rows_after_cas(&[REJECTED]).assert_contains_all(&[request, "code=22", ack]);
+    rows_after_cas(&[REJECTED, REJECTED]).assert_contains(ack);
+
+    // A retry succeeded, or the rejected call was for another client.
+    rows_after_cas(&[REJECTED, CAS_OK]).assert_lacks("n0 -> c1");
+    rows_after_cas(&[CAS_OK, REJECTED]).assert_lacks("n0 -> c1");
+}
+
+#[test]
+fn a_cas_that_lowers_the_sum_is_shown_but_no_unlocking() {
+    for (updates, lowered) in [
+        (
+            [("n0", 2), ("n1", 5), ("n0", 2), ("n0", 7)],
+            Some("from=5 to=2"),
+        ),
+        (
+            [("n0", 2), ("n0", 5), ("n0", 3), ("n0", 7)],
+            Some("from=5 to=3"),
+        ),
+        ([("n0", 2), ("n1", 3), ("n0", 5), ("n1", 7)], None),
+        ([("n0", 1), ("n0", 0), ("n1", 2), ("n1", 0)], None),
+    ] {
+        let mut sample = Sample::new(&["n0", "n1"]);
+        sample.add_op([10, 19], (1, "n0"), r#""op":"add","delta":20"#, "");
+        let mut stored = 0;
+        for (at, (node, to)) in (100..).zip(updates) {
+            let cas = format!(r#""type":"cas","key":"sum","from":{stored},"to":{to}"#);
+            sample.call_service(at, node, "seq-kv", &cas, CAS_OK);
+            stored = to;
+        }
+        read_sum(&mut sample, stored, stored);
+
+        let rows = sample.explain(None).timeline().rows_text(200);
+        match lowered {
+            Some(cas) => rows.assert_contains(&format!("{cas}  (replaces 5")),
+            None => rows.assert_lacks("replaces"),
+        };
+    }
+}
+
+/// The rows for a wrong sum at n0, which gets a `delta` twice because its `ack` is dropped, if it
+/// sends one. Later, it loses a delta of its own and its reply to a heartbeat.
+fn rows_after_drops(delta: i64, ack: Option<&str>) -> String {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    let bump = |by, id| format!(r#""type":"bump","by":{by},"msg_id":{id}"#);
+    for (at, by) in [(100, delta), (400, 7), (500, 8), (600, 9)] {
+        let add = format!(r#""op":"add","delta":{by}"#);
+        sample.add_op([at - 9, at - 8], (1, "n1"), &add, "");
+        sample.send([at, at + 1], "n1", "n0", &bump(by, at));
+    }
+    if let Some(ack) = ack {
+        sample.drop(102, "n0", "n1", ack);
+        sample.send([200, 201], "n1", "n0", &bump(delta, 200));
+    }
+
+    sample.drop(450, "n0", "n1", &bump(0, 1));
+    sample.send([700, 701], "n1", "n0", r#""type":"ping","msg_id":700"#);
+    sample.drop(702, "n0", "n1", r#""type":"pong","in_reply_to":700"#);
+    let sum = format!(r#""value":{}"#, 24 + 2 * delta);
+    sample.add_op([900, 910], (0, "n0"), READ, &sum);
+    sample.explain(None).timeline().rows_text(200)
+}
+
+#[test]
+fn a_double_count_is_shown_with_the_dropped_ack_and_both_deltas() {
+    for delta in [3, -3] {
+        for ack in [
+            r#""type":"ack","in_reply_to":100"#,
+            r#""type":"ack","id":100"#,
+        ] {
+            let rows = rows_after_drops(delta, Some(ack));
+            rows.assert_contains_all(&[
+                "0.100 s  n1 -> n0  bump",
+                "0.102 s  n0 -> n1  ack",
+                "0.200 s  n1 -> n0  bump",
+            ]);
+        }
+        rows_after_drops(delta, None).assert_lacks("n0 -> n1  bump");
+    }
 }
 
 #[test]
