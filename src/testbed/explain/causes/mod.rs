@@ -318,7 +318,7 @@ fn find_wrong_replies(run: &Recorded<'_>, items: &[String], command: &str) -> Ve
 pub fn explain_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     match item {
         availability::ITEM => availability::explain(run),
-        _ => operation::explain(run, item),
+        _ => operation::explain(run, item, ""),
     }
 }
 
@@ -332,7 +332,7 @@ pub fn broken_rule(
     if run.is_truncated {
         return None;
     }
-    let explanation = operation::explain(run, &operation::find(run, check)?)?;
+    let explanation = operation::explain(run, &operation::find(run, check)?, problem)?;
     Some(Cause {
         why: format!("{problem}."),
         kind: check.kind(),

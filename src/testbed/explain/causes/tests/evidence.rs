@@ -6,8 +6,10 @@ use super::sample::{READ, Sample};
 use super::{SENT_ONCE, conclusion, explanation, files};
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::wire::Wire;
-use crate::explain::causes::{LaneMark, explain};
+use crate::explain::causes::{LaneMark, broken_rule, explain};
+use crate::support::words::join;
 use crate::test_text::Text;
+use crate::workloads::{AnomalyKind, Problems, Rule};
 
 #[test]
 fn log_lines_push_out_no_other_row() {
@@ -174,21 +176,63 @@ fn another_hidden_value_beside_zero_makes_every_path_unknown() {
     conclusion(&run.replace(r#""value":5"#, r#""bits":32"#)).assert_contains("unknown");
 }
 
+/// The rows for a final list with these `offsets`, after a commit of offset 5 for each of the keys
+/// 7, 8 and 9.
+fn rows_for_list(offsets: &str) -> String {
+    let mut sample = Sample::new(&["n0"]);
+    for key in 7..10 {
+        let commit = format!(r#""type":"commit_offsets","offsets":{{"{key}":5}}"#);
+        sample.call_service(key, "c1", "n0", &commit, r#""type":"commit_offsets_ok""#);
+    }
+    let list = r#""type":"list_committed_offsets","keys":["8","7","9"]"#;
+    let listed = format!(r#""type":"list_committed_offsets_ok","offsets":{{{offsets}}}"#);
+    sample.call_service(900, "c1", "n0", list, &listed);
+    sample.explain(Some("commits")).timeline().rows_text(200)
+}
+
 #[test]
 fn a_final_list_is_shown_with_the_commit_that_it_lacks() {
-    let mut sample = Sample::new(&["n0"]);
-    for (at, key) in [(10, 7), (20, 8)] {
-        let commit = format!(r#""type":"commit_offsets","offsets":{{"{key}":5}}"#);
-        sample.call_service(at, "c1", "n0", &commit, r#""type":"commit_offsets_ok""#);
-    }
-    let list = r#""type":"list_committed_offsets","keys":["8","7"]"#;
-    let listed = r#""type":"list_committed_offsets_ok","offsets":{"8":5}"#;
-    sample.call_service(900, "c1", "n0", list, listed);
+    let rows = rows_for_list(r#""8":5,"9":5"#);
+    rows.assert_contains_all(&[r#"offsets={"7":5}"#, r#"_ok offsets={"8":5,"9":5}"#]);
+    rows.assert_lacks(r#"offsets={"9":5}"#);
 
-    let rows = sample.explain(Some("commits")).timeline().rows_text(200);
-    rows.assert_contains_all(&[
-        r#"commit_offsets offsets={"7":5}"#,
-        r#"_ok offsets={"8":5}"#,
-    ]);
-    rows.assert_lacks("0.020 s");
+    rows_for_list(r#""7":5,"8":5,"9":5"#).assert_lacks("c1 -> n0  commit_offsets");
+}
+
+#[test]
+fn a_list_with_only_the_last_commit_is_shown_with_it() {
+    rows_for_list(r#""9":5"#).assert_contains(r#"commit_offsets offsets={"9":5}"#);
+}
+
+#[test]
+fn a_long_list_is_shown_with_the_key_that_the_verdict_names() {
+    // Every offset is off by one, and key 130 has none.
+    let offsets = |offset, missing| {
+        let keys = (100..140).filter(|&key| key != missing);
+        join(keys.map(|key| format!(r#""{key}":{offset}"#)), ",")
+    };
+    let mut sample = Sample::new(&["n0"]);
+    let commit = format!(r#""type":"commit_offsets","offsets":{{{}}}"#, offsets(5, 0));
+    sample.call_service(10, "c1", "n0", &commit, r#""type":"commit_offsets_ok""#);
+    let keys = Vec::from_iter((100..140).map(|key| key.to_string()));
+    let list = format!(r#""type":"list_committed_offsets","keys":{keys:?}"#);
+    let listed = offsets(4, 130);
+    let listed = format!(r#""type":"list_committed_offsets_ok","offsets":{{{listed}}}"#);
+    sample.call_service(900, "c1", "n0", &list, &listed);
+
+    let files = sample.into_files();
+    let evidence = |key| {
+        let mut problems = Problems::default();
+        let problem = format!("n0 forgot key {key}");
+        problems.add_anomaly(
+            Rule::Stricter,
+            AnomalyKind::ForgottenCommit,
+            problem.clone(),
+        );
+        let cause = broken_rule(&files.parse(), problems.groups()[0].check, &problem, "");
+        cause.unwrap().timeline.unwrap().text(200)
+    };
+    evidence(130).assert_contains_all(&[r#""130":5"#, "no offset for key 130"]);
+    evidence(120).assert_contains_all(&[r#""120":5"#, r#""120":4"#]);
+    evidence(120).assert_lacks("no offset");
 }
