@@ -1,10 +1,12 @@
 //! The evidence keeps the row that shows the bug.
 
+use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::sample::{READ, Sample};
 use super::{SENT_ONCE, conclusion, explanation, files};
 use crate::explain::causes::diagram::Sentence;
+use crate::explain::causes::timeline::{Focus, describe_fields, shorten_json};
 use crate::explain::causes::wire::Wire;
 use crate::explain::causes::{LaneMark, broken_rule, explain};
 use crate::support::words::join;
@@ -235,4 +237,20 @@ fn a_long_list_is_shown_with_the_key_that_the_verdict_names() {
     evidence(130).assert_contains_all(&[r#""130":5"#, "no offset for key 130"]);
     evidence(120).assert_contains_all(&[r#""120":5"#, r#""120":4"#]);
     evidence(120).assert_lacks("no offset");
+}
+
+#[test]
+fn only_the_full_nodes_mark_for_late_items_is_named() {
+    for (fields, shown) in [
+        (r#""epoch":1,"waited":4294967296"#, "waited=late"),
+        (r#""epoch":1,"waited":7"#, "waited=7"),
+        (r#""waited":4294967296"#, "waited=4294967296"),
+    ] {
+        let body = format!(r#"{{"type":"delta",{fields}}}"#);
+        let body = Json::parse(body.as_bytes()).unwrap();
+        describe_fields(&body, &Focus::default()).assert_contains(shown);
+
+        let (_, value) = shown.split_once('=').unwrap();
+        shorten_json(&body, &Focus::default()).assert_contains(&format!(":{value}"));
+    }
 }

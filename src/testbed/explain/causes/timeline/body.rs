@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use hubcast::gossip::WAITED_IF_LATE;
 use hubcast::json::Json;
 
 use super::Focus;
@@ -60,12 +61,22 @@ pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
     let mut fields = String::new();
     for (name, value) in content(body) {
         let field = format!(" {}={}", clip(name), shorten_json(value, focus));
+        let field = name_late_mark(body, field, " waited=");
         if !fields.is_empty() && fields.len() + field.len() > MAX_FIELDS {
             return fields + " ...";
         }
         fields += &field;
     }
     fields
+}
+
+/// If `body` is the full node's, names its mark for late items in `text`, where it follows `label`.
+fn name_late_mark(body: &Json<'_>, text: String, label: &str) -> String {
+    let waited = body.get("waited").and_then(Json::as_count);
+    if waited != Some(WAITED_IF_LATE) || body.get("epoch").is_none() {
+        return text;
+    }
+    text.replace(&format!("{label}{WAITED_IF_LATE}"), &format!("{label}late"))
 }
 
 /// Shortens a node-supplied name, such as a message type.
@@ -77,7 +88,7 @@ pub fn clip(text: &str) -> String {
 pub fn shorten_json(value: &Json<'_>, focus: &Focus<'_>) -> String {
     (0..=MAX_DEPTH)
         .rev()
-        .map(|depth| shorten(value, focus, depth))
+        .map(|depth| name_late_mark(value, shorten(value, focus, depth), r#""waited":"#))
         .find(|text| text.len() <= MAX_FIELDS)
         .unwrap_or("...".into())
 }
