@@ -92,6 +92,16 @@ const CASES: &[Case] = &[
         ],
     },
     Case {
+        behaviour: "reads 0 from a key without a value",
+        bug: Sends(&["txn_ok"], |reply| replace_null_reads(reply, 0)),
+        runs: &[maelstrom(ALL, "workload txn-rw-register").fails_with(&["read 0 *as null"])],
+    },
+    Case {
+        behaviour: "reads -1 from a key without a value",
+        bug: Sends(&["txn_ok"], |reply| replace_null_reads(reply, -1)),
+        runs: &[maelstrom(ALL, "workload txn-rw-register").fails_with(&["read -1 *as null"])],
+    },
+    Case {
         behaviour: "replies with nothing but a write of a string",
         bug: Sets(&["txn_ok"], "txn", r#"[["w",1,"x"]]"#),
         runs: &[maelstrom(ALL, "workload txn-rw-register").fails_with(&["empty-transaction-graph"])],
@@ -157,6 +167,19 @@ pub fn change_reads(
                 && step[1].as_int().is_some_and(&is_chosen)
             {
                 step[index] = value.clone();
+            }
+        }
+    })
+}
+
+/// Makes the reads that found nothing return `value`.
+fn replace_null_reads(reply: &Message<'_>, value: i64) -> Effect {
+    reply.change_list("txn", |steps| {
+        for step in steps {
+            if let Json::Array(step) = step
+                && step[2] == Json::Null
+            {
+                step[2] = Json::Int(value);
             }
         }
     })
