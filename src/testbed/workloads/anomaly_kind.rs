@@ -33,6 +33,8 @@ pub enum AnomalyKind {
     WrongSum,
     /// A counter that only grows returns more than was ever added.
     ExcessSum,
+    /// Any read returns a sum that the additions so far do not allow, even if all of them count.
+    SumOutOfRange,
     WrongEcho,
     RejectedEcho,
     DuplicateId,
@@ -142,7 +144,7 @@ impl AnomalyKind {
             Self::EmptyGraph => ("empty graph", Some("empty-transaction-graph")),
             Self::NothingStable => ("nothing stable", None),
             Self::LostValue => ("lost value", None),
-            Self::WrongSum | Self::ExcessSum => ("wrong sum", None),
+            Self::WrongSum | Self::ExcessSum | Self::SumOutOfRange => ("wrong sum", None),
             Self::WrongEcho => ("wrong echo", None),
             Self::RejectedEcho => ("rejected echo", None),
             Self::DuplicateId => ("id given twice", None),
