@@ -184,6 +184,21 @@ fn check_silence(story: &Story, run: &Recording) -> Checked {
         "the nodes get 90 s to fall silent",
     )?;
 
+    // The final reads may set timers, so only the deadlines before them count.
+    let is_final = |it: &&Line| it.get("final") == Some(&Json::Bool(true));
+    let reads = run.operations(&READS).into_iter().map(|it| it.invoke);
+    if let Some(end) = reads.filter(is_final).map(time).min() {
+        let sleeps = run.events(&["sleep"]).filter(|it| time(it) < end);
+        let deadlines: BTreeMap<_, _> = sleeps
+            .map(|it| (int(it, "node"), field(it, "until").as_int()))
+            .collect();
+        let has_timer = deadlines.values().any(|until| *until > Some(end));
+        require(
+            has_chatter(run) || !has_timer || may_forget(story, run) || end >= limit,
+            "a pending timer gets 90 s to send",
+        )?;
+    }
+
     let has_row = |words| run.screen.contains(&format!("{words} after "));
     let is_contradicted = if has_chatter(run) {
         has_row("silence") || has_row("idle")

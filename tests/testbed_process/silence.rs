@@ -60,10 +60,19 @@ fn acks_of_acks_fail_with_evidence() {
 }
 
 #[test]
-fn a_heartbeat_every_seven_seconds_fails() {
-    let beat = "self.ack_at = self.always_batches.then_some(now + Duration::from_secs(7));";
+fn a_heartbeat_every_minute_fails() {
+    let beat = "self.ack_at = self.always_batches.then_some(now + Duration::from_secs(60));";
     let dir = compile_edits("heartbeat", &[("self.ack_at = None;", beat)], STEPPER);
     trace(1, &dir, PORT, "star").assert_contains_all(&["still active", ": n0 sent"]);
+}
+
+#[test]
+fn a_timer_that_ticks_without_sending_passes() {
+    let check = "let is_due = self.deadline()";
+    let tick = "self.retransmit_at = Some(now + Duration::from_secs(1));";
+    let ticks = format!("if self.unacked.is_empty() {{ {tick} }} {check}");
+    let dir = compile_edits("idle-tick", &[(check, &ticks)], STEPPER);
+    trace(0, &dir, PORT, "star").assert_contains("fell silent");
 }
 
 #[test]

@@ -155,6 +155,10 @@ impl Host for Simulation {
         self.cluster.due().is_none()
     }
 
+    fn has_deadline(&self) -> bool {
+        !self.is_idle()
+    }
+
     fn kill(&mut self, node: usize) -> Result<(), Failure> {
         // The 0 seeds which unsynced data survives. Between turns there is none.
         self.cluster.kill(node, 0);

@@ -56,6 +56,10 @@ impl Host for Tracer<'_> {
         }
     }
 
+    fn has_deadline(&self) -> bool {
+        self.simulation.has_deadline()
+    }
+
     fn handle_sending(&mut self, id: u64, src: usize, line: &[u8], fault: Option<MessageFault>) {
         self.last_event = self.now();
         self.describe_sending(id, src, line, fault);
