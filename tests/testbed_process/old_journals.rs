@@ -24,6 +24,19 @@ fn a_run_on_old_journals_is_rejected_and_they_are_kept() {
 }
 
 #[test]
+fn each_of_several_runs_gets_an_empty_directory() {
+    let dir = empty_dir("journals-of-runs");
+    let test = "test -w g-counter --node-count 1 --time-limit 1 --rate 30 --quiet 0 --test-count 2";
+    run_command(0, testbed(&dir, &format!("{test} --data-dir d")));
+    run_command(0, testbed(&dir, &format!("{test} -- --data-dir=d")));
+
+    for run in 1..=4 {
+        assert!(dir.join(format!("d/run-{run}/n0.journal")).exists());
+    }
+    assert!(!dir.join("d/n0.journal").exists());
+}
+
+#[test]
 fn a_wipe_keeps_the_old_journal_under_another_name() {
     let dir = empty_dir("stale-journal");
     let args = "test -w lin-kv --node-count 3 --concurrency 2n --time-limit 2 --rate 10 --quiet 1";
