@@ -33,7 +33,7 @@ const TOO_LITTLE: &[Exception] = &[
         "no message was both acknowledged and polled",
     ),
     (&["--nemesis"], "no transaction depends on another"),
-    (&["--nemesis"], "no transaction read a written value"),
+    (&["--nemesis"], "none returned another transaction's write"),
     // A short run can end before the nemesis gets to a kill, which a strict run requires.
     (&["kill", "--strict"], "no node was killed"),
 ];
@@ -49,8 +49,10 @@ pub fn draw(seed: u64) -> String {
         (workload, "hubcast")
     };
 
+    // `workload` adds our rules on plainly wrong data and on nodes that hang.
+    let command = ["test", "workload"][seed as usize % 2];
     let mut args = format!(
-        "test -w {workload} --bin {node} --virtual --seed {seed} --node-count {} --rate {} \
+        "{command} -w {workload} --bin {node} --virtual --seed {seed} --node-count {} --rate {} \
          --time-limit {} --latency {}",
         random.pick(&[1, 2, 3, 3, 5, 5, 7]),
         random.pick(&[5, 10, 20]),
@@ -113,7 +115,8 @@ pub fn check(dir: &Path, args: &str) -> Result<(), String> {
 /// Runs the testbed, and returns its problems other than the [`EXCEPTIONS`].
 fn find_problems(dir: &Path, args: &str) -> Result<Vec<String>, String> {
     let workload = args.split(' ').nth(2).unwrap();
-    let run = Recording::of(&mut testbed(dir, args), &format!("test-{workload}"))?;
+    let command = args.split(' ').next().unwrap();
+    let run = Recording::of(&mut testbed(dir, args), &format!("{command}-{workload}"))?;
     if !run.has_one_verdict() {
         return Err("the screen, the exit code and results.json disagree".into());
     }

@@ -6,7 +6,7 @@ use hubcast::json::Json;
 
 use super::Bug::{self, Sends};
 use super::transactions::change_reads;
-use super::{ALL, MisbehavingNode, run_nodes, show_as_challenge};
+use super::{ALL, Effect, MisbehavingNode, run_nodes, show_as_challenge};
 use crate::cli::run_options;
 use crate::explain::ExplainedRun;
 use crate::nodes::stalls::Stall;
@@ -71,11 +71,17 @@ fn stalls_excuse_empty_reads_only_if_the_clients_managed_few() {
 #[test]
 fn stalls_excuse_replies_so_slow_that_there_is_nothing_to_check() {
     const SLOW: Bug = Sends(&["txn_ok"], |it| it.delay(Duration::from_secs(4)));
-    let run = run_challenge(
-        "6a",
-        "txn-rw-register --node-count 1 --concurrency 1 --max-txn-length 1",
-        &SLOW,
-    );
+    const SLOW_AND_EMPTY: Bug = Sends(&["txn_ok"], |it| {
+        match change_reads(it, 2, Json::Null, |_| true) {
+            Effect::Deliver(line) => Effect::Delay(Duration::from_secs(4), line),
+            other => other,
+        }
+    });
+    let args = "txn-rw-register --node-count 1 --concurrency 1 --max-txn-length 1";
+    // Its final read shows that this node has kept the writes.
+    assert_eq!(run_challenge("6a", args, &SLOW).outcome(), Pass);
+
+    let run = run_challenge("6a", args, &SLOW_AND_EMPTY);
     assert_eq!(run.outcome(), Fail);
     assert_eq!(outcome_with_stall(run), Inconclusive);
 }

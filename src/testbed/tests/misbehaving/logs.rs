@@ -154,8 +154,8 @@ const CASES: &[Case] = &[
             strict("n1", KAFKA)
                 .fails_with(&[" but had already acknowledged or listed offset "])
                 .slow(),
-            maelstrom("n1", "workload kafka --rate 400 --time-limit 3").fails_with(&[
-                "at the end of the run, n1 listed no",
+            maelstrom(ALL, "workload kafka --rate 400 --time-limit 3").fails_with(&[
+                "at the end of the run, n* listed no",
                 "Maelstrom would accept",
             ]),
             maelstrom("n1", "test -w kafka --rate 400")

@@ -21,6 +21,7 @@ mod bug;
 mod causes;
 mod challenges;
 mod counters_and_ids;
+mod designs;
 mod envelopes;
 mod key_value_store;
 mod logs;

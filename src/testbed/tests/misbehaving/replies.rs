@@ -10,7 +10,7 @@ const CASES: &[Case] = &[
         behaviour: "has null for in_reply_to in its read_ok",
         bug: Sets(&["read_ok"], "in_reply_to", "null"),
         runs: &[
-            maelstrom("n1", "workload broadcast --nemesis partition").passes_with(&[
+            maelstrom("n1", "test -w broadcast --nemesis partition").passes_with(&[
                 "n1 sent c1 *, which has no in_reply_to, so the client cannot match it to a \
                  request",
             ]),

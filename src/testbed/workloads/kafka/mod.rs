@@ -6,7 +6,7 @@ pub mod load;
 use super::{Entry, Failures};
 
 pub const KAFKA: Entry = Entry {
-    create_load: |_, distribution, _| Box::new(load::Kafka::new(distribution)),
+    create_load: |_, distribution, nodes| Box::new(load::Kafka::new(distribution, nodes)),
     consistency: None,
     group: None,
     item: "record",

@@ -1,0 +1,199 @@
+//! Unusual designs that the challenges permit, each beside the bug that looks most like it.
+
+use std::time::Duration;
+
+use hubcast::json::Json;
+
+use super::Bug::{ReceivesAny, Sends, Stateful};
+use super::{ALL, Case, Effect, LATER, Message, StatefulBug, check, maelstrom, strict};
+use crate::tests::lines::addresses;
+
+const COUNTERS: &[Case] = &[
+    Case {
+        behaviour: "briefly returns too high a sum",
+        bug: Sends(&["read_ok"], |reply| {
+            reply.deliver_unless(reply.age < LATER, raise_sum(reply))
+        }),
+        runs: &[
+            maelstrom(ALL, "workload g-counter").passes_with(&["warning: *allow only"]),
+            maelstrom(ALL, "workload pn-counter").passes_with(&["warning: *allow only"]),
+        ],
+    },
+    Case {
+        behaviour: "always returns too high a sum",
+        bug: Sends(&["read_ok"], raise_sum),
+        runs: &[maelstrom(ALL, "workload g-counter").fails_with(&["final read returned"])],
+    },
+];
+
+#[test]
+fn a_counter_must_be_right_only_in_the_end() {
+    check(COUNTERS);
+}
+
+fn raise_sum(reply: &Message<'_>) -> Effect {
+    reply.deliver_with("value", Json::Int(reply.int("value") + 1000))
+}
+
+const ONE_LOG: &str = "workload kafka --node-count 1 --rate 400 --time-limit 3";
+const TWO_LOGS: &str = "workload kafka --node-count 2 --rate 400 --time-limit 3";
+
+const COMMITS: &[Case] = &[
+    Case {
+        behaviour: "lists only the keys that it owns",
+        bug: Sends(&["list_committed_offsets_ok"], |reply| {
+            let [node, _] = addresses(&Json::parse(reply.line).unwrap());
+            let owner = |key: &str| format!("n{}", key.parse::<u64>().unwrap() % 2);
+            list_only(reply, |key| owner(key) == node)
+        }),
+        runs: &[
+            maelstrom(ALL, TWO_LOGS).passes(),
+            // Nobody asks n1, which owns the keys that n0 omits.
+            maelstrom(
+                ALL,
+                "workload kafka --node-count 2 --concurrency 1 --rate 400 --time-limit 3",
+            )
+            .passes(),
+            strict(ALL, TWO_LOGS).fails_with(&["listed no committed offset"]),
+        ],
+    },
+    Case {
+        behaviour: "keeps only its last commit",
+        bug: Stateful(|| Box::new(KeepsLastCommit(Json::Null))),
+        runs: &[
+            maelstrom(ALL, ONE_LOG).fails_with(&["at the end of the run, n0 listed no"]),
+            maelstrom(ALL, TWO_LOGS).fails_with(&["at the end of the run, n* listed no"]),
+            maelstrom(
+                ALL,
+                "test -w kafka --node-count 1 --rate 400 --time-limit 3",
+            )
+            .passes(),
+        ],
+    },
+];
+
+#[test]
+fn some_node_must_list_each_commit_in_the_end() {
+    check(COMMITS);
+}
+
+/// Delivers a list of committed offsets with only some of its keys.
+fn list_only(reply: &Message<'_>, is_kept: impl Fn(&str) -> bool) -> Effect {
+    let mut offsets = reply.copy("offsets");
+    if let Json::Object(members) = &mut offsets {
+        members.retain(|(key, _)| is_kept(key));
+    }
+    reply.deliver_with("offsets", offsets)
+}
+
+/// Holds the offsets of the last commit.
+struct KeepsLastCommit(Json<'static>);
+
+impl StatefulBug for KeepsLastCommit {
+    fn receive(&mut self, request: &Message<'_>) -> Effect {
+        if request.kind == "commit_offsets" {
+            self.0 = request.copy("offsets");
+        }
+        request.deliver()
+    }
+
+    fn send(&mut self, reply: &Message<'_>) -> Effect {
+        if reply.kind != "list_committed_offsets_ok" {
+            return reply.deliver();
+        }
+        list_only(reply, |key| self.0.get(key).is_some())
+    }
+}
+
+const REGISTERS: &str =
+    "workload txn-rw-register --node-count 1 --consistency-models read-uncommitted";
+const LISTS: &str = "workload txn-list-append --node-count 1 --consistency-models read-uncommitted";
+
+const TRANSACTIONS: &[Case] = &[
+    Case {
+        behaviour: "forgets each transaction once it has replied",
+        bug: Sends(&["txn_ok"], hide_other_writes),
+        runs: &[
+            maelstrom(ALL, REGISTERS).fails_with(&["no read was checked"]),
+            maelstrom(ALL, LISTS).fails_with(&["problem: no "]),
+        ],
+    },
+    Case {
+        behaviour: "shows other transactions' writes only after the load",
+        bug: Sends(&["txn_ok"], |reply| {
+            let is_during_load = reply.age < Duration::from_millis(1500);
+            reply.deliver_unless(is_during_load, hide_other_writes(reply))
+        }),
+        runs: &[maelstrom(ALL, REGISTERS).passes()],
+    },
+];
+
+#[test]
+fn some_read_must_return_another_transactions_write() {
+    check(TRANSACTIONS);
+}
+
+/// Delivers a `txn_ok` whose reads return only what the same transaction has written.
+fn hide_other_writes(reply: &Message<'_>) -> Effect {
+    reply.change_list("txn", |steps| {
+        let mut writes = Vec::new();
+        for step in steps {
+            let Json::Array(step) = step else { continue };
+            let key = step[1].as_int();
+            let is_own = |value: &Json<'_>| writes.contains(&(key, value.as_int()));
+
+            if step[0].as_str() != Some("r") {
+                writes.push((key, step[2].as_int()));
+            } else if let Json::Array(list) = &mut step[2] {
+                list.retain(is_own);
+            } else if !is_own(&step[2]) {
+                step[2] = Json::Null;
+            }
+        }
+    })
+}
+
+const SILENT: &[&str] = &["problem: *n1", "Maelstrom would accept"];
+
+const HANGS: &[Case] = &[
+    Case {
+        behaviour: "hangs for good",
+        bug: ReceivesAny(|it| it.deliver_unless(it.age > LATER, Effect::Drop)),
+        runs: &[
+            maelstrom(ALL, "workload broadcast").fails_with(SILENT),
+            maelstrom(ALL, "workload echo").fails_with(SILENT),
+            maelstrom("n1", "workload echo").fails_with(SILENT),
+            maelstrom(ALL, "workload unique-ids").fails_with(SILENT),
+            maelstrom(ALL, "workload g-set").fails_with(SILENT),
+            maelstrom(ALL, "workload g-counter").fails_with(SILENT),
+            maelstrom(ALL, "workload kafka").fails_with(&["FAIL: "]),
+            maelstrom(ALL, "workload lin-kv --concurrency 2n").fails_with(SILENT),
+            maelstrom(ALL, "workload txn-rw-register").fails_with(SILENT),
+            maelstrom(ALL, "workload txn-list-append").fails_with(SILENT),
+            strict(ALL, "test -w echo").fails_with(&["did not reply to its final echo"]),
+            maelstrom(ALL, "test -w echo").passes(),
+            maelstrom(ALL, "test -w broadcast").passes(),
+        ],
+    },
+    Case {
+        behaviour: "ignores clients as the load ends, but recovers",
+        bug: ReceivesAny(|it| {
+            let [src, _] = addresses(&Json::parse(it.line).unwrap());
+            let is_busy = (LATER..Duration::from_millis(1500)).contains(&it.age);
+            it.deliver_unless(is_busy && src.starts_with('c'), Effect::Drop)
+        }),
+        runs: &[
+            maelstrom(ALL, "workload broadcast").passes(),
+            maelstrom(ALL, "workload echo").passes(),
+            maelstrom(ALL, "workload unique-ids").passes(),
+            maelstrom(ALL, "workload lin-kv --concurrency 2n").passes(),
+            maelstrom(ALL, "workload txn-rw-register").passes(),
+            maelstrom(ALL, "workload txn-list-append").passes(),
+        ],
+    },
+];
+
+#[test]
+fn every_node_must_reply_in_the_end() {
+    check(HANGS);
+}
