@@ -56,7 +56,7 @@ pub use finding_kind::FindingKind;
 pub use keys::KeyDistribution;
 pub use load::{Fields, Load, LocalEnd, Operation, Recovery, count, elements, is_integer};
 pub use moments::{Boundary, Mark, Peak};
-pub use problems::{CheckId, Group as ProblemGroup, ProblemId, Problems, Rule};
+pub use problems::{CheckId, Group as ProblemGroup, Place, ProblemId, Problems, Rule};
 pub use profile::{Kind, Profile, Repetition, Role};
 use transactions::Consistency;
 pub use verdict::{PossibleSums, StableItem, Verdict, quantile};

@@ -95,6 +95,13 @@ struct Problem {
     operation: Option<OperationId>,
 }
 
+/// The node and the key that a problem is about.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Place {
+    pub node: String,
+    pub key: i64,
+}
+
 /// The problems that one check found.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Group {
@@ -103,6 +110,8 @@ pub struct Group {
     pub at: Option<Instant>,
     /// Whether the problems concern specific items, whose explanations may then replace them.
     pub is_about_items: bool,
+    /// Where the first of them is, if the check says so.
+    pub place: Option<Place>,
     /// The first few problems.
     stored: Vec<Problem>,
     /// How many more were found but not stored.
@@ -152,6 +161,16 @@ impl Problems {
     pub fn add_anomaly(&mut self, rule: Rule, kind: AnomalyKind, text: String) {
         let check = CheckId::of_anomaly(rule, kind);
         self.find_or_add(Group::new(check)).add(text, None);
+    }
+
+    /// Like [`Self::add_anomaly`], for one at this `place`.
+    #[track_caller]
+    pub fn add_anomaly_at(&mut self, rule: Rule, kind: AnomalyKind, place: Place, text: String) {
+        let group = self.find_or_add(Group {
+            place: Some(place),
+            ..Group::new(CheckId::of_anomaly(rule, kind))
+        });
+        group.add(text, None);
     }
 
     /// Gives this time to the problems that have none yet.
@@ -204,6 +223,7 @@ impl Problems {
         for group in &other.groups {
             let own = self.find_or_add(Group {
                 is_about_items: group.is_about_items,
+                place: group.place.clone(),
                 ..Group::new(group.check)
             });
             for Problem { text, operation } in &group.stored {
@@ -326,6 +346,7 @@ impl Group {
             check,
             at: None,
             is_about_items: false,
+            place: None,
             stored: Vec::new(),
             more: 0,
         }

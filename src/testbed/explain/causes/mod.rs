@@ -62,7 +62,7 @@ use crate::recording::reader::Recorded;
 use crate::run::result::Counts;
 use crate::support::args::caller::quote;
 use crate::support::words::{abridge, list};
-use crate::workloads::{CheckId, FindingKind, ProblemId};
+use crate::workloads::{FindingKind, ProblemGroup, ProblemId};
 use diagram::Sentence;
 pub use lane_mark::LaneMark;
 pub use text::omit_error;
@@ -318,23 +318,20 @@ fn find_wrong_replies(run: &Recorded<'_>, items: &[String], command: &str) -> Ve
 pub fn explain_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     match item {
         availability::ITEM => availability::explain(run),
-        _ => operation::explain(run, item, ""),
+        _ => operation::explain(run, item, None),
     }
 }
 
 /// The evidence for a checker problem that is not tied to an item.
-pub fn broken_rule(
-    run: &Recorded<'_>,
-    check: CheckId,
-    problem: &str,
-    command: &str,
-) -> Option<Cause> {
+pub fn broken_rule(run: &Recorded<'_>, problems: &ProblemGroup, command: &str) -> Option<Cause> {
     if run.is_truncated {
         return None;
     }
-    let explanation = operation::explain(run, &operation::find(run, check)?, problem)?;
+
+    let (check, place) = (problems.check, problems.place.as_ref());
+    let explanation = operation::explain(run, &operation::find(run, check)?, place)?;
     Some(Cause {
-        why: format!("{problem}."),
+        why: format!("{}.", problems.first()),
         kind: check.kind(),
         basis: Basis::Rule(Some(ProblemId::Check(check))),
         ..Cause::new(explanation, command)

@@ -11,7 +11,7 @@ use crate::explain::causes::wire::Wire;
 use crate::explain::causes::{LaneMark, broken_rule, explain};
 use crate::support::words::join;
 use crate::test_text::Text;
-use crate::workloads::{AnomalyKind, Problems, Rule};
+use crate::workloads::{AnomalyKind, Place, Problems, Rule};
 
 #[test]
 fn log_lines_push_out_no_other_row() {
@@ -225,13 +225,9 @@ fn a_long_list_is_shown_with_the_key_that_the_verdict_names() {
     let files = sample.into_files();
     let evidence = |key| {
         let mut problems = Problems::default();
-        let problem = format!("n0 forgot key {key}");
-        problems.add_anomaly(
-            Rule::Stricter,
-            AnomalyKind::ForgottenCommit,
-            problem.clone(),
-        );
-        let cause = broken_rule(&files.parse(), problems.groups()[0].check, &problem, "");
+        let (kind, node) = (AnomalyKind::ForgottenCommit, "n0".into());
+        problems.add_anomaly_at(Rule::Stricter, kind, Place { node, key }, "forgot".into());
+        let cause = broken_rule(&files.parse(), &problems.groups()[0], "");
         cause.unwrap().timeline.unwrap().text(200)
     };
     evidence(130).assert_contains_all(&[r#""130":5"#, "no offset for key 130"]);
