@@ -245,6 +245,7 @@ fn a_crash_during_startup_loses_nothing() {
 #[test]
 fn a_wiped_voter_recovers_the_log_when_all_nodes_restart() {
     let mut cluster = cluster(3, &with_journals(Name::LinKv));
+    run_until_quiet(&mut cluster);
     let written = ask(&mut cluster, 1, r#""type":"write","key":1,"value":5"#);
     written.assert_contains("write_ok");
     // Only the first restart leaves a copy on disk. After the second, only node 0 has it.

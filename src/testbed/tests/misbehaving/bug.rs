@@ -93,7 +93,7 @@ impl MisbehavingNode {
         if self.received > 1 && !self.is_misbehaving {
             return Effect::Deliver(line.to_vec());
         }
-        let age = now - *self.started.get_or_insert(now);
+        let age = now - self.started.unwrap_or(now);
         let json = Json::parse(line).unwrap();
         let message = Message::new(line, &json, age, self.received);
         if let Some(name) = message.get("node_id").and_then(Json::as_str) {
@@ -115,6 +115,9 @@ impl MisbehavingNode {
         let age = now - self.started.unwrap_or(now);
         let json = Json::parse(line).unwrap();
         let message = Message::new(line, &json, age, self.received);
+        if message.kind == "init_ok" {
+            self.started = Some(now);
+        }
         match (self.bug, &mut self.state) {
             (Bug::Sends(kinds, change), _) if kinds.contains(&message.kind) => change(&message),
             (Bug::Sets(kinds, field, value), _) if kinds.contains(&message.kind) => {

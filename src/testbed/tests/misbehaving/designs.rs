@@ -191,6 +191,15 @@ const HANGS: &[Case] = &[
             maelstrom(ALL, "workload txn-list-append").passes(),
         ],
     },
+    Case {
+        behaviour: "ignores clients as the load ends, and then rejects them",
+        bug: Sends(&["txn_ok"], |reply| match reply.age {
+            age if age < LATER => reply.deliver(),
+            age if age < Duration::from_millis(1500) => Effect::Drop,
+            _ => reply.deliver_as_error(11),
+        }),
+        runs: &[maelstrom("n1", "workload txn-list-append").passes()],
+    },
 ];
 
 #[test]

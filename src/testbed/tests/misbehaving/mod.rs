@@ -102,7 +102,7 @@ const fn strict(node: &'static str, command: &'static str) -> Run {
     }
 }
 
-/// How long after `init` some bugs take effect.
+/// How long after `init_ok` some bugs take effect.
 const LATER: Duration = Duration::from_millis(700);
 
 /// How long a late reply is delayed. Clients wait 5 s.
