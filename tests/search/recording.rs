@@ -12,6 +12,8 @@ pub type Line = Json<'static>;
 /// What a command printed and recorded. Times are in microseconds, and a story's count from its
 /// beginning.
 pub struct Recording {
+    /// When the story began on the clock of `results.json`, which omits only a star's handshake.
+    pub begin_in_results: i64,
     status: Option<i32>,
     pub screen: String,
     pub results: Line,
@@ -39,6 +41,7 @@ impl Recording {
         }
 
         let mut recording = Recording {
+            begin_in_results: 0,
             status: output.status.code(),
             screen: String::from_utf8(output.stdout).unwrap(),
             results: read_lines(&dir.join("results.json")).remove(0),
@@ -51,6 +54,9 @@ impl Recording {
 
     fn start_clock_with_story(&mut self) {
         let begin = self.times(&["begin"]).next().unwrap_or(0);
+        let omitted = self.times(&["reset-counts"]).next().unwrap_or(0);
+        self.begin_in_results = begin - omitted;
+
         for line in self.history.iter_mut().chain(&mut self.messages) {
             let shifted = time(line) - begin;
             if let Json::Object(members) = line {

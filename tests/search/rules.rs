@@ -159,7 +159,8 @@ fn check_files(story: &Story, run: &Recording) -> Checked {
 
     let faults = list(&run.results, "faults").iter();
     let seconds = faults.filter_map(|it| field(it, "end_s").to_string().parse::<f64>().ok());
-    let mut ends = Vec::from_iter(seconds.map(|it| (it * 1e6).round() as i64));
+    let micros = seconds.map(|it| (it * 1e6).round() as i64);
+    let mut ends = Vec::from_iter(micros.map(|it| it - run.begin_in_results));
     ends.sort_unstable();
     require(
         run.times(&["start", "heal"]).eq(ends),

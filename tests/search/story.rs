@@ -118,7 +118,10 @@ impl Story {
         for index in (0..self.events.len()).rev() {
             let mut shorter = self.clone();
             shorter.events.remove(index);
-            if fails(&shorter) {
+
+            // Without a write, the story would be for another workload.
+            let has_write = shorter.events.iter().any(|it| it.1.starts_with(self.write));
+            if has_write && fails(&shorter) {
                 return shorter.shrink(fails);
             }
         }
