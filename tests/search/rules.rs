@@ -134,11 +134,13 @@ fn check_transcript(dir: &Path, run: &Recording) -> Checked {
         " had not ",
         " has not sent ",
     ];
-    let gaps = data.matches(" has not received ").count();
+    // Only a restarted node, whose name has a letter for its life, can join a stream in the middle.
+    let mut gaps = data.match_indices(" has not received ");
+    let is_restarted = |(at, _)| data[..at].ends_with(char::is_alphabetic);
     require(
         data.contains(r#""end":null"#)
             && !bugs.iter().any(|it| data.contains(it))
-            && gaps == data.matches("since its restart").count(),
+            && gaps.all(is_restarted),
         "the star is not accused of a bug",
     )?;
     require(
