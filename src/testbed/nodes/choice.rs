@@ -89,7 +89,7 @@ impl Choice {
     }
 }
 
-/// The value of `--bin` for the full node: its name, or its path if a file of the user's hides that.
+/// The value of `--bin` for the full node: its name, or its path if a user's file hides that.
 pub fn spell_full_node() -> String {
     let path = caller::own_program(FULL_NODE).ok();
     let path = path.filter(|_| !program::names_our_node(FULL_NODE));

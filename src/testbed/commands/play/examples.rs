@@ -95,7 +95,7 @@ const FOR_LOG: &[(&str, &str)] = &[
     ),
 ];
 
-/// Returns the stories that suit a node for this workload, as a JSON array of titles and texts.
+/// Returns the example stories for this node and workload, as a JSON array of titles and stories.
 pub fn as_json(node: &TestedNode, workload: Name) -> String {
     let (setting, examples) = match (node.kind(), workload) {
         (Kind::Hubcast, _) => ("", FOR_HUBCAST),
