@@ -132,6 +132,12 @@ fn find_unread_nodes(log: &str) -> BTreeMap<Reason<'_>, Vec<&str>> {
     unread
 }
 
+/// The names of the nodes that Maelstrom stopped reading during the run.
+pub fn name_unread_nodes(log: &str) -> impl Iterator<Item = String> {
+    let nodes = find_unread_nodes(log).into_values().flatten();
+    nodes.map(String::from)
+}
+
 /// Describes the nodes that Maelstrom stopped reading during the run, one sentence per reason.
 pub fn describe_unread_nodes(log: &str, all_nodes: &[String]) -> Vec<Finding> {
     find_unread_nodes(log)

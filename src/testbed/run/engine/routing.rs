@@ -84,6 +84,7 @@ impl Engine<'_> {
         // The report lists these one per line.
         let finding = Finding::new(trigger.finding_kind(), text.replace('\n', "; "));
         self.counts.unread_nodes.push(finding.with_time(now));
+        self.counts.ignored_nodes.insert(slot.name.clone());
         slot.output.why_ignored = Some(text);
         self.recording
             .record(now, RunEvent::StopReading { node, trigger })
