@@ -6,7 +6,7 @@ use hubcast::json::Json;
 
 use super::Bug::{self, Sends};
 use super::transactions::change_reads;
-use super::{ALL, Effect, MisbehavingNode, run_nodes, show_as_challenge};
+use super::{ALL, Effect, Message, MisbehavingNode, run_nodes, show_as_challenge};
 use crate::cli::run_options;
 use crate::explain::ExplainedRun;
 use crate::nodes::stalls::Stall;
@@ -35,6 +35,15 @@ fn run_challenge(id: &'static str, args: &str, bug: &'static Bug) -> ExplainedRu
     .unwrap()
 }
 
+/// Applies `effect` during the load, and then denies the checker its final reads.
+fn reject_final_reads(reply: &Message<'_>, effect: Effect) -> Effect {
+    if reply.age < Duration::from_millis(10_500) {
+        effect
+    } else {
+        reply.deliver_as_error(11)
+    }
+}
+
 /// The run's verdict if n0 had waited for a CPU during its last 8 s.
 fn outcome_with_stall(mut run: ExplainedRun) -> Outcome {
     let counts = &mut run.result.counts;
@@ -60,8 +69,11 @@ fn stalls_do_not_excuse_prompt_replies_that_read_nothing() {
 
 #[test]
 fn stalls_excuse_empty_reads_only_if_the_clients_managed_few() {
+    const EMPTY_THEN_BUSY: Bug = Sends(&["txn_ok"], |it| {
+        reject_final_reads(it, change_reads(it, 2, Json::Null, |_| true))
+    });
     for (rate, ops, expected) in [(20.0, 6, Inconclusive), (1.0, 6, Fail), (1000.0, 150, Fail)] {
-        let mut run = run_challenge("6a", "txn-rw-register --node-count 1", &NULL_READS);
+        let mut run = run_challenge("6a", "txn-rw-register --node-count 1", &EMPTY_THEN_BUSY);
         run.result.options.load.rate = rate;
         run.result.counts.ops = ops;
         assert_eq!(outcome_with_stall(run), expected, "{ops} at {rate} ops/s");
@@ -71,17 +83,14 @@ fn stalls_excuse_empty_reads_only_if_the_clients_managed_few() {
 #[test]
 fn stalls_excuse_replies_so_slow_that_there_is_nothing_to_check() {
     const SLOW: Bug = Sends(&["txn_ok"], |it| it.delay(Duration::from_secs(4)));
-    const SLOW_AND_EMPTY: Bug = Sends(&["txn_ok"], |it| {
-        match change_reads(it, 2, Json::Null, |_| true) {
-            Effect::Deliver(line) => Effect::Delay(Duration::from_secs(4), line),
-            other => other,
-        }
+    const SLOW_THEN_BUSY: Bug = Sends(&["txn_ok"], |it| {
+        reject_final_reads(it, it.delay(Duration::from_secs(4)))
     });
     let args = "txn-rw-register --node-count 1 --concurrency 1 --max-txn-length 1";
     // Its final read shows that this node has kept the writes.
     assert_eq!(run_challenge("6a", args, &SLOW).outcome(), Pass);
 
-    let run = run_challenge("6a", args, &SLOW_AND_EMPTY);
+    let run = run_challenge("6a", args, &SLOW_THEN_BUSY);
     assert_eq!(run.outcome(), Fail);
     assert_eq!(outcome_with_stall(run), Inconclusive);
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use hubcast::json::Json;
 
 use super::Bug::{ReceivesAny, Sends, Stateful};
-use super::{ALL, Case, Effect, LATER, Message, StatefulBug, check, maelstrom, strict};
+use super::{ALL, Case, Effect, LATE, LATER, Message, StatefulBug, check, maelstrom, strict};
 use crate::tests::lines::addresses;
 
 const COUNTERS: &[Case] = &[
@@ -112,19 +112,34 @@ const LISTS: &str = "workload txn-list-append --node-count 1 --consistency-model
 const TRANSACTIONS: &[Case] = &[
     Case {
         behaviour: "forgets each transaction once it has replied",
-        bug: Sends(&["txn_ok"], hide_other_writes),
+        bug: Sends(&["txn_ok"], |reply| hide_other_writes(reply, |_| true)),
         runs: &[
-            maelstrom(ALL, REGISTERS).fails_with(&["no read was checked"]),
-            maelstrom(ALL, LISTS).fails_with(&["problem: no "]),
+            maelstrom(ALL, REGISTERS).fails_with(&["no final read has a value"]),
+            maelstrom(ALL, LISTS).fails_with(&["no final read has a value"]),
         ],
     },
     Case {
         behaviour: "shows other transactions' writes only after the load",
         bug: Sends(&["txn_ok"], |reply| {
             let is_during_load = reply.age < Duration::from_millis(1500);
-            reply.deliver_unless(is_during_load, hide_other_writes(reply))
+            reply.deliver_unless(is_during_load, hide_other_writes(reply, |_| true))
         }),
         runs: &[maelstrom(ALL, REGISTERS).passes()],
+    },
+    Case {
+        behaviour: "forgets every other key",
+        bug: Sends(&["txn_ok"], |reply| {
+            hide_other_writes(reply, |key| key % 2 == 0)
+        }),
+        runs: &[
+            maelstrom(ALL, REGISTERS).fails_with(&["n0 acknowledged T*, but no final read"]),
+            maelstrom(ALL, LISTS).fails_with(&["n0 acknowledged T*, but no final read"]),
+            maelstrom(
+                ALL,
+                "test -w txn-rw-register --node-count 1 --consistency-models read-uncommitted",
+            )
+            .passes(),
+        ],
     },
 ];
 
@@ -133,13 +148,16 @@ fn some_read_must_return_another_transactions_write() {
     check(TRANSACTIONS);
 }
 
-/// Delivers a `txn_ok` whose reads return only what the same transaction has written.
-fn hide_other_writes(reply: &Message<'_>) -> Effect {
+/// Delivers a `txn_ok` whose reads of some keys return only what the same transaction has written.
+fn hide_other_writes(reply: &Message<'_>, is_hidden: fn(i64) -> bool) -> Effect {
     reply.change_list("txn", |steps| {
         let mut writes = Vec::new();
         for step in steps {
             let Json::Array(step) = step else { continue };
             let key = step[1].as_int();
+            if !key.is_some_and(is_hidden) {
+                continue;
+            }
             let is_own = |value: &Json<'_>| writes.contains(&(key, value.as_int()));
 
             if step[0].as_str() != Some("r") {
@@ -200,7 +218,25 @@ const HANGS: &[Case] = &[
         }),
         runs: &[maelstrom("n1", "workload txn-list-append").passes()],
     },
+    Case {
+        behaviour: "is ignored for a late reply on n1, and rejects all reads on n2",
+        bug: Sends(&["broadcast_ok", "read_ok"], |reply| {
+            let [node, _] = addresses(&Json::parse(reply.line).unwrap());
+            match (&*node, reply.kind) {
+                ("n1", "broadcast_ok") => reply.delay(LATE),
+                ("n2", "read_ok") => reply.deliver_as_error(11),
+                _ => reply.deliver(),
+            }
+        }),
+        runs: &[
+            maelstrom("n1", LONG_BROADCAST).passes_with(&["warning: *n1 replied to "]),
+            maelstrom(ALL, LONG_BROADCAST).fails_with(&["no final read succeeded on n1 and n2"]),
+        ],
+    },
 ];
+
+/// Long enough for a [`LATE`] reply.
+const LONG_BROADCAST: &str = "workload broadcast --time-limit 7 --rate 20";
 
 #[test]
 fn every_node_must_reply_in_the_end() {
