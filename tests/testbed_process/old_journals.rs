@@ -37,6 +37,18 @@ fn each_of_several_runs_gets_an_empty_directory() {
 }
 
 #[test]
+fn each_challenge_gets_an_empty_directory() {
+    let dir = empty_dir("journals-of-challenges");
+    let node = write_node("journals-of-challenges", r#"touch "$2/started""#);
+    let args = format!("challenges 1 3a --bin {node} -- --data-dir d");
+    run_command(1, testbed(&dir, &args));
+
+    for run in 1..=2 {
+        assert!(dir.join(format!("d/run-{run}/started")).exists());
+    }
+}
+
+#[test]
 fn a_wipe_keeps_the_old_journal_under_another_name() {
     let dir = empty_dir("stale-journal");
     let args = "test -w lin-kv --node-count 3 --concurrency 2n --time-limit 2 --rate 10 --quiet 1";
