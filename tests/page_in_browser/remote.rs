@@ -103,7 +103,7 @@ fn serve_works_through_a_tunnel_and_a_proxy() {
             "the list names each run's command and figures, newest first",
             r"const rows = all('tr').map(row => [...row.cells].map(cell => cell.innerText).join('|'));
               /^Command\|Verdict\|Operations\|Msgs/.test(rows[0]) && /^test -w echo\n/.test(rows[1])
-                && /^efficient\n.*5 nodes.*\|PASS\|\d+\|\d+\.\d\d\|\d+ ms\|\d+ ms/.test(rows[2]) || rows",
+                && /^efficient\n.*5 nodes.*\n.*\|PASS\|\d+\|\d+\.\d\d\|\d+ ms\|\d+ ms/.test(rows[2]) || rows",
         );
         follow(page, "efficient", "efficient, 5 nodes");
         follow(page, "All runs", "all runs");

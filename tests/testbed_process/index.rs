@@ -81,3 +81,15 @@ fn an_empty_list_suggests_the_program_that_the_user_typed() {
     command.env("RUN_SH", "../src/run.sh");
     fetch_index(command).assert_contains_all(&["target/runs/", ">../src/run.sh test -w echo<"]);
 }
+
+#[test]
+fn the_runs_of_one_challenges_command_are_listed_in_their_order() {
+    for (name, launch) in LAUNCHERS {
+        let dir = empty_dir(&format!("index-challenges-{name}"));
+        run_command(0, launch(&dir, "challenges 1 3a --virtual --jobs 1"));
+
+        let rows = fetch_rows(&dir, launch);
+        rows[0].assert_contains(">challenges --only 1<");
+        rows[1].assert_contains(">challenges --only 3a<");
+    }
+}

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::series::{efficient, measure, metrics};
 use super::{job, open_run_dir, print};
+use crate::nodes::signals;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::result::{Outcome, RunResult};
@@ -38,6 +39,7 @@ const MAX_LATENCY_DIFFERENCE: u64 = 30;
 /// [`Failure`] if a node dies or files cannot be written.
 pub fn main() -> Result<bool, Failure> {
     let dir = open_run_dir("agreement", "agreement")?;
+    signals::defer_signals();
     let is_match = compare(&dir.path)?;
 
     let outcome = if is_match {

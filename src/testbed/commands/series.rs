@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::is_interactive;
+use crate::nodes::signals;
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
@@ -33,6 +34,8 @@ pub fn efficient(node_options: &str) -> Options {
 ///
 /// [`Failure`] if the run fails or its files cannot be written.
 pub fn measure(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
+    signals::defer_signals();
+
     let progress = ProgressLine::shown_if(is_interactive(&std::io::stderr()));
     let recording = Recording::create(dir)?;
     let (result, _) = run_virtual(options, recording, None, progress)?;

@@ -13,6 +13,7 @@ use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::nodes::group::Group;
+use crate::nodes::signals;
 use crate::recording::{cleanup, data_dir};
 use crate::support::args::caller;
 use crate::support::failure::Failure;
@@ -274,6 +275,8 @@ fn worst_case_lines(size: usize) -> [(&'static str, Vec<u8>); 6] {
 ///
 /// [`Failure`] if a node cannot be started or does not reply.
 pub fn main() -> Result<String, Failure> {
+    signals::defer_signals();
+
     let program = &caller::own_program("hubcast")?;
     let star = &caller::own_program("star")?;
 

@@ -28,7 +28,7 @@ use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::{Entry, Stream};
 use crate::report::store::timestamp;
 use crate::run::options::Options;
-use crate::support::own_files;
+use crate::support::own_files::{self, GrowingFile};
 use crate::workloads::errors::find_error;
 use hubcast::json::{self, Json};
 use hubcast::time::Instant;
@@ -89,9 +89,9 @@ pub fn write(
 
 /// The files that list the ops.
 struct Files {
-    text: BufWriter<File>,
-    edn: BufWriter<File>,
-    log: BufWriter<File>,
+    text: BufWriter<GrowingFile>,
+    edn: BufWriter<GrowingFile>,
+    log: BufWriter<GrowingFile>,
     /// The Unix time at which the run started.
     started: Duration,
     /// How many ops were added, including those for which there was no room.
@@ -102,7 +102,10 @@ struct Files {
 
 impl Files {
     fn create(dir: &Path, started: Duration) -> io::Result<Files> {
-        let create = |name| File::create(own_files::claim(dir, name)?).map(BufWriter::new);
+        let create = |name| {
+            let file = File::create(own_files::claim(dir, name)?);
+            file.map(GrowingFile).map(BufWriter::new)
+        };
         Ok(Files {
             text: create("history.txt")?,
             edn: create("history.edn")?,

@@ -21,7 +21,7 @@ use crate::explain::ExplainedRun;
 use crate::report::store::timestamp;
 use crate::run::options::Options;
 use crate::run::result::Validity;
-use crate::support::own_files;
+use crate::support::own_files::{self, GrowingFile};
 use crate::support::terminal::strip_controls;
 use edn::Edn;
 use statistics::Statistics;
@@ -106,9 +106,9 @@ pub fn write_early_end(
 }
 
 fn append_to_log(dir: &Path, text: &str) -> io::Result<()> {
-    let mut log = File::options()
+    let log = File::options()
         .create(true)
         .append(true)
         .open(own_files::claim(dir, LOG)?)?;
-    writeln!(log, "{}", strip_controls(text))
+    writeln!(GrowingFile(log), "{}", strip_controls(text))
 }

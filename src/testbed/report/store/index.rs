@@ -4,16 +4,19 @@
 //! user input, so they are escaped.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
+use std::time::Duration;
 
 use hubcast::json::Json;
 
 use super::entry::{Entry, Status};
 use super::eviction::{Kind, name_of};
+use super::listing::Listed;
 use super::{MAELSTROM_LOG, listing, reconstruct, timestamp};
-use crate::recording::cleanup;
+use crate::recording::{HISTORY, MESSAGES, cleanup};
 use crate::report::style::{STYLESHEET, header};
 use crate::run::result::Outcome;
 use crate::support::args::caller;
@@ -34,7 +37,9 @@ const RUN_FILES: [&str; 5] = [
 ];
 
 /// Files to link to for each run, if they exist.
-const FILES: [(&str, &str); 6] = [
+const FILES: [(&str, &str); 8] = [
+    ("story.svg", "picture"),
+    ("frontier.svg", "plot"),
     ("timeline.html", "timeline"),
     ("messages.svg", "messages"),
     ("results.edn", "results"),
@@ -170,7 +175,8 @@ pub fn render(store: &Path, base: &str) -> String {
     page("all runs", "", &content)
 }
 
-/// Each run's path under `store` and its entry, newest first.
+/// Each run's path under `store` and its entry, newest first. The parts of one `challenges` run
+/// stay together, in the order of their names.
 pub(super) fn find_runs(store: &Path) -> Vec<(String, Entry)> {
     let mut paths = Vec::new();
     for name in names(store) {
@@ -179,15 +185,31 @@ pub(super) fn find_runs(store: &Path) -> Vec<(String, Entry)> {
 
     let listed = listing::read(store);
     let with_entry = |run: String| {
-        let entry = Entry::read(&store.join(&run))
-            .unwrap_or_else(|| reconstruct::entry(store, &run, listed.get(&run)));
+        let entry = read_entry(store, &run, &listed);
         (run, entry)
     };
     let mut runs: Vec<_> = paths.into_iter().map(with_entry).collect();
 
-    runs.sort_by_key(|(_, entry)| Reverse(entry.started));
+    let mut newest = BTreeMap::<String, Duration>::new();
+    for (run, entry) in &runs {
+        let started = newest.entry(group_of(run).into()).or_default();
+        *started = entry.started.max(*started);
+    }
+    runs.sort_by_key(|(run, _)| Reverse(newest[group_of(run)]));
     runs.truncate(MAX_RUNS);
     runs
+}
+
+fn read_entry(store: &Path, run: &str, listed: &BTreeMap<String, Listed>) -> Entry {
+    Entry::read(&store.join(run)).unwrap_or_else(|| reconstruct::entry(store, run, listed.get(run)))
+}
+
+/// The directory of all the runs that were started together with this one.
+fn group_of(run: &str) -> &str {
+    match run.rsplit_once('/') {
+        Some((parent, _)) if name_of(run) == "challenges" => parent,
+        _ => run,
+    }
 }
 
 /// Adds the runs at `path`: the directory itself or, for a series, its subdirectories.
@@ -214,10 +236,19 @@ fn row(store: &Path, base: &str, run: &str, entry: &Entry) -> String {
     let results = fs::read(dir.join("results.json")).unwrap_or_default();
     let results = Json::parse(&results).unwrap_or(Json::Null);
 
-    let command = if dir.join("report.html").exists() {
+    let title = if dir.join("report.html").exists() {
         link(&format!("{dir_url}report.html"), &entry.command)
     } else {
-        link(&dir_url, &entry.command)
+        format!("<b>{}</b>", escape_html(&entry.command))
+    };
+    let command = if is_evicted(&dir) {
+        render_eviction(run, entry)
+    } else {
+        entry
+            .command_line
+            .as_deref()
+            .map(render_command)
+            .unwrap_or_default()
     };
     let setup = escape_html(&describe_setup(&dir, run, entry, &results));
     let status = render_status(&entry.status);
@@ -228,10 +259,43 @@ fn row(store: &Path, base: &str, run: &str, entry: &Entry) -> String {
     let files = file_links(&dir, &dir_url).join(" ");
 
     format!(
-        "<tr><td class=\"run\">{command}<div class=\"soft small\">{setup}</div>\
+        "<tr><td class=\"run\">{title}<div class=\"soft small\">{setup}</div>{command}\
          <td class=\"verdict\">{status}{figures}\
          <td class=\"started\">{started}<td class=\"files\">{files}\n"
     )
+}
+
+/// Whether `dir` is one of hubcast's runs, and has lost its recording.
+fn is_evicted(dir: &Path) -> bool {
+    let has = |name| dir.join(name).exists();
+    let is_ours = (has(cleanup::ENTRY) || has("results.json")) && !has(MAELSTROM_LOG);
+    let has_results = has("results.json") || has("results.edn") || has("frontier.svg");
+    is_ours && has_results && !(has(MESSAGES) && has(HISTORY))
+}
+
+/// HTML that says what has become of `run`, a path under `store`; `None` unless it was evicted.
+pub fn describe_eviction(store: &Path, run: &str) -> Option<String> {
+    let entry =
+        is_evicted(&store.join(run)).then(|| read_entry(store, run, &listing::read(store)))?;
+    Some(render_eviction(run, &entry))
+}
+
+/// Says that a run's recording was deleted, and how to repeat the run.
+fn render_eviction(run: &str, entry: &Entry) -> String {
+    let short = caller::adapt_text("./run.sh ") + &entry.command;
+    let is_complete = Kind::of(name_of(run)) != Kind::Test || name_of(run) == "frontier";
+    let (advice, command) = match &entry.command_line {
+        Some(command) => ("To repeat the run:", command),
+        None if is_complete => ("To repeat the run:", &short),
+        None => ("To repeat the run, add its options to:", &short),
+    };
+
+    let command = render_command(command);
+    format!("<div class=\"evicted\">The recording was deleted. {advice}</div>{command}")
+}
+
+fn render_command(command: &str) -> String {
+    format!("<code class=\"repeat\">{}</code>", escape_html(command))
 }
 
 /// Renders a run's cell in this column. It holds a dash if the run has no such figure.

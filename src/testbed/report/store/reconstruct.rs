@@ -1,7 +1,7 @@
 //! Reconstructs the [`Entry`] of a run that has none: the real Maelstrom's, or an older version's.
 
 use std::fs::{self, File};
-use std::io::{Read, Seek, SeekFrom};
+use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -23,12 +23,25 @@ pub fn entry(store: &Path, run: &str, listed: Option<&Listed>) -> Entry {
 
     Entry {
         command: command(&dir, run, &results),
+        command_line: read_command_line(&dir),
         program: listed.and_then(|listed| listed.program.clone()),
         started: start_time(&dir, run).unwrap_or_default(),
         status: status(&dir, run, &results, listed),
         fingerprint: None,
         figures: None,
     }
+}
+
+/// The command that repeats a test, as its report in `dir` states it. Each member of a report's
+/// data has a line of its own.
+pub fn read_command_line(dir: &Path) -> Option<String> {
+    let report = BufReader::new(File::open(dir.join("report.html")).ok()?);
+    let lines = report.lines().map_while(Result::ok);
+    let mut data = lines.skip_while(|line| !line.ends_with(r#"id="data">{"#));
+
+    let line = data.find(|line| line.starts_with(r#""command":"#))?;
+    let string = line.strip_circumfix(r#""command":"#, ",")?;
+    Some(Json::parse(string.as_bytes()).ok()?.as_str()?.into())
 }
 
 /// The command that produced a run, judging by its results or else by its path.
