@@ -144,16 +144,39 @@ fn a_value_has_a_trace_or_the_report_says_why() {
     let run =
         "partition --node-count 3 --topology line --rate 2500 --time-limit 3 --nemesis-interval 1";
     open_flood(page, "untraced", run);
-    page.check(
-        "the list of traces counts the values that it leaves out",
-        "all('#problems summary')[0].textContent.startsWith(`Traces of ${all('#problems .chips button').length} of `)",
-    );
+    check_lost_values_are_listed(page);
     page.check(
         "a value without a trace has the command for one",
         r"let value = 0;
           do choose('value', ++value); while (hubcast.state.story !== null);
           new RegExp(`no trace.*runs/partition ${value}`).test($('picked').textContent) || $('picked').textContent",
     );
+}
+
+/// Checks that the folded list has exactly the lost values, in as few ranges as possible.
+fn check_lost_values_are_listed(page: &mut Page) {
+    page.check(
+        "all lost values are listed, as ranges",
+        r"const {lost} = JSON.parse($('data').textContent).results;
+          const text = all('#problems .ranges')[0]?.textContent ?? '';
+          const ranges = text.split(', ').map(range => range.split('\u2013').map(Number));
+          const listed = ranges.flatMap(([first, last = first]) =>
+            Array.from({length: last - first + 1}, (_, k) => first + k));
+          lost.length > 200 && listed.join() === lost.toSorted((a, b) => a - b).join()
+            && ranges.every(([first]) => !lost.includes(first - 1)) || [lost.length, text]",
+    );
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn all_lost_values_are_listed_as_ranges() {
+    let page = &mut Page::start();
+    open_flood(page, "ranges", "partition --node-count 9 --topology line");
+    check_lost_values_are_listed(page);
+
+    page.eval("all('#problems summary')[0].click()");
+    page.save_viewport("ranges");
+    check_value_links(page, "a range's ends are links", "#problems .ranges button");
 }
 
 #[test]

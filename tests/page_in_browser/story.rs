@@ -107,11 +107,11 @@ pub fn check_lost_values(page: &mut Page) {
         "$('caption').offsetHeight === 0 && hubcast.state.item === null",
     );
     page.eval(
-        "all('#problems summary')[0].click(); all('#problems .chips button')[1].click(); drawn()",
+        "all('#problems summary')[0].click(); all('#problems .ranges button')[1].click(); drawn()",
     );
     page.check(
-        "each item with a problem has a button that tells its story",
-        "$('pickedtitle').textContent === 'Value ' + all('#problems .chips button')[1].textContent",
+        "a value in the list of lost ones has a button for its trace",
+        "$('pickedtitle').textContent === 'Value ' + all('#problems .ranges button')[1].textContent",
     );
     page.eval(
         "window.dots = all('#charts canvas')[0];

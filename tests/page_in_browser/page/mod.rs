@@ -296,6 +296,8 @@ impl Page {
             "Escape" => (27, ""),
             "ArrowRight" => (39, ""),
             "ArrowLeft" => (37, ""),
+            "ArrowDown" => (40, ""),
+            "Backspace" => (8, ""),
             "." => (190, "."),
             "PageUp" => (33, ""),
             "PageDown" => (34, ""),

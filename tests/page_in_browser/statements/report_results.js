@@ -27,9 +27,17 @@ const checkFindings = () => {
     failures.map(wordCause),
   );
 
-  const traced = (data.wrong_items ?? []).filter(item => stories.has(item));
-  const folded = $('problems').querySelector('summary');
-  if (folded) expect('the number of traces', numbersIn(folded.textContent)[0], traced.length);
+  const expand = range => {
+    const [first, last] = range.split('\u2013');
+    return last ? Array.from({length: last - first + 1}, (_, k) => String(+first + k)) : [first];
+  };
+  const ranges = textsOf($('problems').querySelectorAll('.ranges span'));
+  const lost = truth.isSet ? truth.outcome.lost.map(String) : [];
+  expect(
+    'the items with a problem',
+    ranges.flatMap(range => expand(range.replace(/,$/, ''))).sort(),
+    [...new Set([...lost, ...(data.wrong_items ?? [])])].sort(),
+  );
 };
 
 const checkFigures = () => {

@@ -44,10 +44,10 @@ const showAllFindings = () => {
   $('morefindings').hidden = true;
 };
 
-// Enters or leaves presentation mode. There the diagram shows a shorter time.
+// Enters or leaves presentation mode.
 const setTalk = isOn => {
   isTalk = isOn;
-  if (!hasColumns) shownTime = isOn ? 1e6 : Number($('span').value);
+  applyWindow();
   document.body.classList.toggle('talk', isOn);
   redraw();
   scrollToReplay();

@@ -1,7 +1,7 @@
-// The reactions to buttons, lists, the mouse and the keyboard.
+// The reactions to buttons, lists and the mouse.
 
-const option = (value, textContent, selected = false) =>
-  element('option', {value, textContent, selected});
+const option = (value, textContent, defaultSelected = false) =>
+  element('option', {value, textContent, defaultSelected});
 
 const setUpControls = () => {
   $('play').onclick = togglePlaying;
@@ -26,11 +26,7 @@ const setUpControls = () => {
       ? counts.map(count => option(count, `${count} events`, count === shownColumns))
       : times.map(time => option(time, `${time / 1e6} s`, time === shownTime))),
   );
-  $('span').onchange = () => {
-    if (hasColumns) shownColumns = Number($('span').value);
-    else shownTime = Number($('span').value);
-    update();
-  };
+  $('span').onchange = applyWindow;
 
   $('node').append(option(-1, 'any'), ...data.names.map((name, node) => option(node, name)));
   $('node').onchange = () => {
@@ -38,14 +34,11 @@ const setUpControls = () => {
     if (node >= 0) pickNode(node);
     else pick('', {node: -1});
   };
-  $('value').onchange = () => {
-    const text = $('value').value;
-    if (text === '') return pick('', {item: null});
-    const item = Math.trunc(Number(text));
-    pickItem(item);
-    if (!arrivals.has(item)) return;
-    pause();
-    seek(startOf(item));
+  $('value').onchange = applyValue;
+  $('value').oninput = () => {
+    hasTypedValue = true;
+    // A lone minus sign has no value either.
+    if ($('value').value === '' && !$('value').validity.badInput) applyValue();
   };
 
   $('jump').append(
@@ -54,8 +47,33 @@ const setUpControls = () => {
   );
   $('jump').onchange = () => {
     if ($('jump').value !== '') seek(Number($('jump').value));
-    $('jump').value = '';
   };
+};
+
+// Sets how much the diagram shows at once. In a talk, that is a shorter time.
+const applyWindow = () => {
+  if (hasColumns) shownColumns = Number($('span').value);
+  else shownTime = isTalk ? 1e6 : Number($('span').value);
+  update();
+};
+
+// Whether the reader has typed something into the Value field that the page does not show yet.
+let hasTypedValue = false;
+const applyTypedValue = () => {
+  if (hasTypedValue) applyValue();
+};
+const applyValue = () => {
+  const text = $('value').value;
+  if (text === '') {
+    endStory();
+    return pick('', {item: null});
+  }
+
+  const item = Math.trunc(Number(text));
+  pickItem(item);
+  if (!arrivals.has(item)) return;
+  pause();
+  seek(startOf(item));
 };
 
 // Returns the beginning and the faults, each with a moment just before it.
@@ -146,66 +164,6 @@ const describeMark = ({message, request}) =>
   message >= 0
     ? `${nodeName(messages.src[message])} \u2192 ${nodeName(messages.dest[message])}: ${describeMessage(message)}`
     : describeRequest(request);
-
-const setUpKeys = () => {
-  const handleInput = () => {
-    hasInput = true;
-  };
-  addEventListener('keydown', handleInput, {capture: true});
-  addEventListener('pointerdown', handleInput, {capture: true});
-  addEventListener('hashchange', readLink);
-  addEventListener('keydown', event => {
-    // Many keyboards need Option or AltGr for a bracket.
-    const isBracket = event.altKey && '[]'.includes(event.key);
-    if (event.metaKey || (!isBracket && (event.ctrlKey || event.altKey))) return;
-    const isTyping = event.target.matches('input[type=number], select');
-    if (isTyping && event.key !== 'Escape') return;
-    if (event.key === ' ' && event.target.matches('button, summary')) return;
-    const key = event.key.length === 1 ? event.key.toLowerCase() : event.key;
-    const handler = KEY_HANDLERS[key];
-    if (!handler) return;
-    if (['Arrow', ' '].some(name => key.startsWith(name))) event.preventDefault();
-    handler(event);
-  });
-};
-
-const pressArrow = ({shiftKey, target}, step) => {
-  if (shiftKey) seek(state.t + step * 1e6);
-  else if (target === $('scrub')) seek(state.t + step * 1e5);
-  else stepDecision(step);
-};
-// On the page of a run these keys scroll, as on any page.
-const pressPage = (event, step) => {
-  if (!isTalk) return;
-  event.preventDefault();
-  stepDecision(step);
-};
-const changeSpeed = step => {
-  const list = $('speed');
-  list.selectedIndex = Math.max(0, Math.min(list.options.length - 1, list.selectedIndex + step));
-  state.speed = Number(list.value);
-};
-// Goes to the next of these moments, 100 ms before it. After the last one comes the first one.
-const seekBefore = times => {
-  const sorted = times.filter(isFinite).sort((a, b) => a - b);
-  const next = sorted.find(t => t - 1e5 > state.t + 1) ?? sorted[0];
-  if (next !== undefined) seek(Math.max(0, next - 1e5));
-};
-const KEY_HANDLERS = {
-  ' ': togglePlaying,
-  ArrowLeft: event => pressArrow(event, -1),
-  ArrowRight: event => pressArrow(event, 1),
-  PageUp: event => pressPage(event, -1),
-  PageDown: event => pressPage(event, 1),
-  ',': () => stepEvent(-1),
-  '.': () => stepEvent(1),
-  '[': () => changeSpeed(-1),
-  ']': () => changeSpeed(1),
-  p: () => seekBefore(cuts.map(({start}) => start)),
-  h: () => seekBefore([...cuts, ...absences.flat()].map(({end}) => end)),
-  t: () => setTalk(!isTalk),
-  Escape: () => (isTalk ? setTalk(false) : clearPicks()),
-};
 
 // Sets up the button that copies the command. If the browser forbids this, it selects the command.
 const setUpCommand = command => {

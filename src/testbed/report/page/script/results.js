@@ -108,7 +108,7 @@ const causeNote = ({title, count, why, item, command}) => {
   return note;
 };
 
-// Returns the problems. Those that the causes explain are folded, with a button for each item.
+// Returns the problems. Those that the causes explain are folded, with a list of the items.
 const listProblems = () => {
   const problemNote = problem => {
     // Only the last lines of a log have line breaks.
@@ -119,26 +119,67 @@ const listProblems = () => {
   const problems = results.problems.filter(problem => !summary.includes(problem));
   const explained = problems.filter(isExplained);
   const others = problems.filter(problem => !isExplained(problem)).map(problemNote);
-  const items = data.wrong_items ?? [];
-  const buttons = items
-    .filter(item => stories.has(item))
-    .slice(0, MAX_BUTTONS)
-    .map(item => Object.assign(storyButton(item, item), {className: ''}));
-  if (!explained.length && !buttons.length) return others;
-  const rest = explained.length ? `, and ${plural(explained.length, 'more problem')}` : '';
-  const name = isNumbered ? 'item' : ITEM;
-  const share = buttons.length < items.length ? `${buttons.length} of ` : '';
-  const title = `Traces of ${share}${plural(items.length, name)}${rest}`;
+  const groups = groupWrongItems();
+  if (!explained.length && !groups.length) return others;
+
+  const titles = groups.map(({title}) => title);
+  if (explained.length) titles.push(plural(explained.length, 'more problem'));
   const folded = element(
     'details',
     {},
-    element('summary', {}, title),
+    element('summary', {}, `List of ${titles.join(', and ')}`),
     ...explained.map(problemNote),
-    element('div', {className: 'chips'}, ...buttons),
+    ...groups.map(itemsNote),
   );
   return [...others, folded];
 };
-const MAX_BUTTONS = 200;
+
+/** @returns {{title: string, items: string[]}[]} The lost values, and the other failed items. */
+const groupWrongItems = () => {
+  const lost = new Set(isNumbered ? [] : results.lost.map(String));
+  const rest = (data.wrong_items ?? []).filter(item => !lost.has(item));
+  const name = (lost.size ? 'other ' : '') + (isNumbered ? 'item' : ITEM);
+  const groups = [
+    {title: plural(lost.size, `lost ${ITEM}`), items: [...lost]},
+    {title: `${plural(rest.length, name)} with a problem`, items: rest},
+  ];
+  return groups.filter(({items}) => items.length);
+};
+
+/**
+ * Sorts the integers among these items, and joins consecutive ones. The other items follow.
+ * @param {string[]} items
+ * @returns {string[][]} Each range's first item, and its last one if that is another.
+ */
+const toRanges = items => {
+  const isInteger = item => /^-?\d{1,15}$/.test(item);
+  const ranges = [];
+  for (const item of items.filter(isInteger).sort((a, b) => a - b)) {
+    const last = ranges.at(-1);
+    if (last && item - last.at(-1) === 1) last[1] = item;
+    else ranges.push([item]);
+  }
+  return [...ranges, ...items.filter(item => !isInteger(item)).map(item => [item])];
+};
+
+/**
+ * Lists items as ranges, whose ends are links to their traces.
+ * @param {{title: string, items: string[]}} group
+ */
+const itemsNote = ({title, items}) => {
+  const link = item => (stories.has(item) ? storyButton(item, item) : item);
+  const list = element('div', {className: 'ranges scroll'});
+  toRanges(items).forEach(([first, last], k, all) => {
+    const range = element('span', {}, link(first), ...(last ? ['\u2013', link(last)] : []));
+    list.append(range);
+    if (k === all.length - 1) return;
+    range.append(',');
+    list.append(' ');
+  });
+
+  const hint = isNumbered ? '' : ` To follow any of them, type it into ${capitalize(ITEM)} below.`;
+  return element('div', {className: 'note bad'}, `${title}.${hint}`, list);
+};
 
 // States which part of the run a page has, if it has no room for all.
 const describeBeginning = () => {

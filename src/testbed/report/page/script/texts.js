@@ -4,7 +4,6 @@
 const updateTexts = () => {
   // A screen reader would read out each change of a slider with the focus.
   if (!state.isPlaying) $('scrub').setAttribute('aria-valuetext', formatSeconds(state.t));
-  writePresentEvent();
   const flights = flightsUnderWay();
   listFlights(flights);
   listNotes();
@@ -22,21 +21,45 @@ const setText = (id, text) => {
   if ($(id).textContent !== text) $(id).textContent = text;
 };
 
+// Returns the last event. While the replay plays, that is the last fault, or event of nodes with a
+// lane, because lanes that followed each message would flicker.
+const findPresentEvent = () => {
+  const isShown = event =>
+    events.kind[event] >= CUT || nodesNamedIn(describeEvent(event)).every(hasLane);
+  if (state.isPlaying)
+    for (let event = state.cursor; event >= 0; event--) if (isShown(event)) return event;
+  return state.cursor;
+};
+
+// The font sizes of a talk's caption, in pixels. It gets the first one with which it fits its box.
+const CAPTION_SIZES = [28, 24, 21, 18, 16];
+
+/** @type {(heading: string, text: string) => void} */
+const writeCaption = (heading, text) => {
+  setText('captionat', heading);
+  setText('captiontext', text);
+  if (!isTalk) return;
+
+  const caption = $('captiontext');
+  for (const size of CAPTION_SIZES) {
+    caption.style.setProperty('--size', `${size}px`);
+    if (caption.scrollHeight <= caption.clientHeight + 1) break;
+  }
+};
+
 const writePresentEvent = () => {
   const decision = decisions[state.decision];
-  const event = decision ? decision.event : state.cursor;
+  const event = decision ? decision.event : findPresentEvent();
   const text = decision?.text ?? (event >= 0 ? describeEvent(event) : 'Nothing has happened yet');
   const time = formatSeconds(decision?.t ?? eventTimes[event] ?? 0);
   const sentence = capitalizeUnlessName(text);
   setText('event', event === -1 ? `${sentence}.` : `${sentence} (at ${time})`);
-  if (!sentences.length) {
-    setText('captionat', time);
-    return setText('captiontext', sentence + '.');
-  }
+  if (!sentences.length) return writeCaption(time, sentence + '.');
+
   const [t, , , , storyText] = sentences[state.sentence];
   const place = `step ${state.sentence + 1} of ${sentences.length}, ${formatSeconds(t)}`;
-  setText('captionat', `${capitalizeUnlessName(stories.get(state.story).title)}: ${place}`);
-  setText('captiontext', withFullStop(storyText));
+  const title = capitalizeUnlessName(stories.get(state.story).title);
+  writeCaption(`${title}: ${place}`, withFullStop(storyText));
 };
 
 // The names of nodes, clients and services begin with a small letter.
