@@ -111,7 +111,7 @@ pub fn check_lost_values(page: &mut Page) {
     );
     page.check(
         "a value in the list of lost ones has a button for its trace",
-        "$('pickedtitle').textContent === 'Value ' + all('#problems .ranges button')[1].textContent",
+        "$('pickedtitle').textContent === 'Value ' + all('.ranges button')[1].textContent",
     );
     page.eval(
         "window.dots = all('#charts canvas')[0];
