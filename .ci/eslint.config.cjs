@@ -4,11 +4,8 @@ const path = require('node:path');
 const js = require('@eslint/js');
 const globals = require('globals');
 
-// The scripts of `play` share one global scope, so each may use what the others declare.
-const PLAY = 'src/testbed/commands/play/page/script';
-const playScripts = fs.existsSync(PLAY)
-  ? fs.readdirSync(PLAY).map(name => path.join(PLAY, name))
-  : [];
+// The scripts of a page share one global scope, so each may use what the others declare.
+const PAGES = ['src/testbed/commands/play/page/script', 'src/testbed/report/page/script'];
 
 /** @param {string} file @returns {string[]} The names that a script declares at its top level. */
 const declaredIn = file => {
@@ -22,17 +19,11 @@ const declaredIn = file => {
   return body.flatMap(namesOf);
 };
 
-module.exports = [
-  js.configs.recommended,
-  {languageOptions: {sourceType: 'script', globals: globals.browser}},
-  {files: ['.ci/*.cjs'], languageOptions: {sourceType: 'commonjs', globals: globals.node}},
-  {
-    // These run inside a page, and a test calls what they declare. An undefined name fails it.
-    files: ['tests/**/*.js'],
-    rules: {'no-undef': 'off', 'no-unused-vars': ['error', {vars: 'local'}]},
-  },
-  ...playScripts.map(file => {
-    const shared = playScripts.filter(other => other !== file).flatMap(declaredIn);
+/** @param {string} directory @returns {object[]} The settings for each of a page's scripts. */
+const configurePage = directory => {
+  const scripts = fs.readdirSync(directory).map(name => path.join(directory, name));
+  return scripts.map(file => {
+    const shared = scripts.filter(other => other !== file).flatMap(declaredIn);
     return {
       files: [file],
       languageOptions: {globals: Object.fromEntries(shared.map(name => [name, 'writable']))},
@@ -47,5 +38,17 @@ module.exports = [
         ],
       },
     };
-  }),
+  });
+};
+
+module.exports = [
+  js.configs.recommended,
+  {languageOptions: {sourceType: 'script', globals: globals.browser}},
+  {files: ['.ci/*.cjs'], languageOptions: {sourceType: 'commonjs', globals: globals.node}},
+  {
+    // These run inside a page, and a test calls what they declare. An undefined name fails it.
+    files: ['tests/**/*.js'],
+    rules: {'no-undef': 'off', 'no-unused-vars': ['error', {vars: 'local'}]},
+  },
+  ...PAGES.flatMap(configurePage),
 ];

@@ -1,8 +1,11 @@
+// @ts-check
 // The page's address, which leads to what the page shows.
 
 // The kind of the reader's last input. The address changes only after there has been one.
 let lastInput = '';
 let addressTimer = 0;
+
+const windowList = /** @type {HTMLSelectElement} */ ($('span'));
 
 const listPicks = () => Object.keys(PICKED_DETAILS).filter(isPicked);
 
@@ -21,7 +24,7 @@ const describeView = () => {
     message: message >= 0 && message,
     request: request >= 0 && request,
     details: listPicks().length > 1 && pickedCategory(),
-    window: !$('span').selectedOptions[0].defaultSelected && $('span').value,
+    window: !windowList.selectedOptions[0].defaultSelected && windowList.value,
     present: isTalk && 1,
   };
   return `#${new URLSearchParams(Object.entries(fields).filter(([, value]) => value !== false))}`;
@@ -76,7 +79,7 @@ const followAddress = address => {
   else if (node >= 0 && node !== state.node) pickNode(node);
   if (listPicks().includes(fields.get('details'))) pick(fields.get('details'), {});
 
-  const windows = [...$('span').options];
+  const windows = [...windowList.options];
   const named = windows.find(each => each.value === fields.get('window'));
   (named ?? windows.find(each => each.defaultSelected)).selected = true;
   applyWindow();

@@ -1,3 +1,4 @@
+// @ts-check
 // The keyboard shortcuts, and the keys that a control with the focus keeps for itself.
 
 // Whether the reader has finished with the control that has the focus: pressed Enter in the Value
@@ -18,8 +19,9 @@ const handleKey = event => {
   // Many keyboards need Option or AltGr for a bracket.
   const isBracket = event.altKey && '[]'.includes(key);
   const isModified = event.metaKey || (!isBracket && (event.ctrlKey || event.altKey));
-  const isShortcut = !isModified && key in KEY_HANDLERS && !keepsKey(event.target, key);
-  const isEntered = key === 'Enter' && event.target === $('value');
+  const control = /** @type {Element} */ (event.target);
+  const isShortcut = !isModified && key in KEY_HANDLERS && !keepsKey(control, key);
+  const isEntered = key === 'Enter' && control === $('value');
   if (isEntered || (isShortcut && key !== 'Escape')) applyTypedValue();
 
   if (!isShortcut) {
@@ -55,7 +57,7 @@ const pressPage = (event, step) => {
 
 /** @param {number} step */
 const changeSpeed = step => {
-  const list = $('speed');
+  const list = /** @type {HTMLSelectElement} */ ($('speed'));
   list.selectedIndex = Math.max(0, Math.min(list.options.length - 1, list.selectedIndex + step));
   state.speed = Number(list.value);
 };

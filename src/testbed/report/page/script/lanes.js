@@ -1,3 +1,4 @@
+// @ts-check
 // Chooses the nodes that have a lane in the diagram, if there is no room for all.
 
 // All nodes in the order of their lanes: each hub comes before its leaves.
@@ -95,6 +96,8 @@ const swapLanes = (required, room) => {
     messageCounts[messages.dest[i]]++;
   }
   const others = laneOrder.filter(node => !required.includes(node));
-  others.sort((a, b) => hasLane(b) - hasLane(a) || messageCounts[b] - messageCounts[a]);
+  others.sort(
+    (a, b) => Number(hasLane(b)) - Number(hasLane(a)) || messageCounts[b] - messageCounts[a],
+  );
   setLanes(new Set([...required, ...others].slice(0, room)));
 };
