@@ -27,7 +27,12 @@ pub fn write_story(name: &str, story: &str) -> String {
 
 /// Starts `play` and opens the playground.
 pub fn open_session(page: &mut Page, args: &str) -> Server {
-    let server = Server::start(testbed(&format!("play {args}")));
+    open_server(page, testbed(&format!("play {args}")))
+}
+
+/// Runs a command that starts `play`, and opens the playground.
+pub fn open_server(page: &mut Page, command: Command) -> Server {
+    let server = Server::start(command);
     page.navigate(&format!("http://{}/", server.address));
     page.eval("until(() => $('node-0'))");
     server

@@ -78,7 +78,8 @@ const checkNodes = truth => {
     expect('ring', Math.abs(ring - 100 * share) < 0.01 ? share : ring / 100, share);
     if (isSaved) continue;
 
-    const canHeal = truth.nodes.every(peer => peer === node || truth.isCut(node, peer));
+    const isOpen = peer => peer !== node && isShownLink(node, peer) && !truth.isCut(node, peer);
+    const canHeal = truth.nodes.some(peer => truth.isCut(node, peer)) && !truth.nodes.some(isOpen);
     const buttons = [truth.isDown(node) ? 'start' : 'kill', canHeal ? 'heal' : 'cut'];
     expect('button', textsOf(`#kill-${node} text, #cut-${node} text`), buttons);
   }

@@ -1,11 +1,12 @@
 //! Edits a story's text, turning each user action into a line.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hubcast::time::Instant;
 
 use crate::recording::reader::Recorded;
-use crate::story::{Interception, Pick};
+use crate::story::{Action, Interception, Pick, Story};
 use crate::world::network::MessageFault;
 
 /// Messages on a link that are closer together than this form a group. Their exact timing can vary
@@ -48,6 +49,47 @@ pub fn truncate(story: &str, at: Duration) -> String {
         .filter(is_before)
         .map(|line| format!("{line}\n"))
         .collect()
+}
+
+/// Like [`truncate`], for a story that has run beyond `at` and has `sent` these messages. It also
+/// removes a step that took a later message, since that step would now take another one unseen.
+/// An `either` stays, because the page marks its link.
+pub fn rewind(story: &Story, at: Duration, sent: &[Sent]) -> String {
+    let mut taken = BTreeSet::new();
+    let mut steps = story.actions.iter();
+    let mut text = String::new();
+
+    for line in story.text.lines() {
+        if time_of(line).is_some()
+            && let Some((time, Action::Intercept(step))) = steps.next()
+            && let Some(message) = find_taken(step, *time - Instant::ZERO, sent, &taken)
+        {
+            taken.insert(message.id);
+            if message.at > at && step.pick != Pick::Either {
+                continue;
+            }
+        }
+        text += line;
+        text.push('\n');
+    }
+    truncate(&text, at)
+}
+
+/// The message that a step at `time` has taken, given the IDs of those that earlier steps have.
+fn find_taken<'a>(
+    step: &Interception,
+    time: Duration,
+    sent: &'a [Sent],
+    taken: &BTreeSet<u64>,
+) -> Option<&'a Sent> {
+    let (links, skipped) = match step.pick {
+        Pick::Nth(nth) => (vec![(step.src, step.dest)], nth as usize - 1),
+        Pick::Either => (vec![(step.src, step.dest), (step.dest, step.src)], 0),
+    };
+    sent.iter()
+        .filter(|it| it.at >= time && links.contains(&(it.src, it.dest)))
+        .skip(skipped)
+        .find(|it| it.is_taken && !taken.contains(&it.id))
 }
 
 /// Adds a step at `at`, rounded up to a millisecond, after any other steps at that time.
@@ -181,6 +223,23 @@ mod tests {
         let story = add_step(&truncate(STORY, at), at, "cut n2");
         let expected = "# A story.\nnodes 3\n0 broadcast n1 11\n700 cut n2\n";
         assert_eq!(story, expected);
+    }
+
+    #[test]
+    fn going_back_keeps_only_the_steps_whose_messages_have_been_sent() {
+        let text = "0 lose n1 n0 2\n# Two more.\n0 delay n1 n0 by 9\n0 lose n2 n0\n";
+        let sent = [100, 200].map(|at| Sent {
+            id: at,
+            at: Duration::from_millis(at),
+            src: 1,
+            dest: 0,
+            is_taken: true,
+        });
+
+        let rewind_to = |at| rewind(&text.parse().unwrap(), Duration::from_millis(at), &sent);
+        assert_eq!(rewind_to(200), text);
+        assert_eq!(rewind_to(199), text.replace("0 lose n1 n0 2\n", ""));
+        assert_eq!(rewind_to(99), "# Two more.\n0 lose n2 n0\n");
     }
 
     #[test]

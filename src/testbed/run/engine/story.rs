@@ -4,11 +4,13 @@
 use std::time::Duration;
 
 use super::clients::Request;
-use super::interactive_steps::{InteractiveStep, StepReport};
+use super::events::Queued;
+use super::interactive_steps::{InteractiveStep, OUT_OF_TIME, StepCheck, StepReport};
 use super::{Engine, Mode, Phase};
 use crate::recording::event::RunEvent;
+use crate::recording::writer::describe_size_limit;
 use crate::run::result::ServerMessages;
-use crate::story::Action;
+use crate::story::{Action, MAX_TIME};
 use crate::support::failure::{Failure, FailureKind};
 use crate::world::nemesis::{FaultStart, FaultType, Kind, Victims};
 use crate::world::network::DropReason;
@@ -104,18 +106,52 @@ impl Engine<'_> {
             return Ok(());
         }
 
-        while let Ok((step, reply)) = steps.try_recv() {
+        loop {
             let now = self.now();
-            if self.schedule.waits_for_input() && !matches!(step, InteractiveStep::Interrupt) {
-                // The story's clock starts with this first step.
-                self.schedule.end_wait_for_input(now);
-                self.begin_story(now)?;
-            }
+            self.check_session_limits(now)?;
+            let Ok((step, reply)) = steps.try_recv() else {
+                return Ok(());
+            };
             let report = self.run_interactive_step(now, step)?;
 
             // The server reads the recording as soon as it has the reply.
             self.recording.flush()?;
             let _ = reply.send(report);
+        }
+    }
+
+    /// Ends the run once its story or its recording can take no further step.
+    fn check_session_limits(&self, now: Instant) -> Result<(), Failure> {
+        if self.find_step_time(now) > MAX_TIME {
+            return Err(Failure::new(OUT_OF_TIME));
+        }
+        if self.recording.is_truncated() {
+            let limit = describe_size_limit();
+            return Err(Failure::new(format!(
+                "the session's recording has reached {limit}; click New to begin another"
+            )));
+        }
+        Ok(())
+    }
+
+    /// When the story's clock starts.
+    fn story_start(&self) -> Instant {
+        self.schedule.load_start() + self.options.load.warm_up
+    }
+
+    /// The story time of a step that the user enters `now`, rounded up to a whole millisecond.
+    fn find_step_time(&self, now: Instant) -> Duration {
+        if self.schedule.waits_for_input() {
+            return Duration::ZERO;
+        }
+        Duration::from_millis((now - self.story_start()).as_micros().div_ceil(1000) as u64)
+    }
+
+    /// Starts the story's clock, if it waits for the user's first step.
+    fn end_wait_for_input(&mut self, now: Instant) -> Result<(), Failure> {
+        if self.schedule.waits_for_input() {
+            self.schedule.end_wait_for_input(now);
+            self.begin_story(now)?;
         }
         Ok(())
     }
@@ -129,40 +165,51 @@ impl Engine<'_> {
         now: Instant,
         step: InteractiveStep,
     ) -> Result<StepReport, Failure> {
-        // A story's times are whole milliseconds.
-        let begin = self.schedule.load_start() + self.options.load.warm_up;
-        let story_time = Duration::from_millis((now - begin).as_micros().div_ceil(1000) as u64);
+        let story_time = self.find_step_time(now);
         match step {
-            InteractiveStep::Interrupt if self.schedule.waits_for_input() => {
-                return Ok(Ok(Duration::ZERO));
-            }
-            InteractiveStep::Interrupt if now < begin => {
-                return Ok(StepReport::Err("the nodes were still warming up".into()));
-            }
-            InteractiveStep::Interrupt => self.schedule.cancel_steps_after(begin + story_time),
-            InteractiveStep::Step(action) => {
-                // A request to a node needs a free client. Without one, `perform` would end the
-                // run, so check first and let the user try again.
-                if let Some(node) = action.target_node()
-                    && let Err(reason) = self.clients.find_free_client(node)
-                {
-                    return Ok(StepReport::Err(reason));
-                }
-                self.perform(now, story_time, action)?;
+            InteractiveStep::Step(check) => {
+                let action = match self.accept_step(now, check) {
+                    Ok(action) => action,
+                    Err(reason) => return Ok(StepReport::Err(reason)),
+                };
+                self.end_wait_for_input(now)?;
+
+                // It follows the story's own steps of that millisecond, as it does in the text.
+                let due = self.story_start() + story_time;
+                self.schedule.cancel_steps_after(due);
+                self.schedule.add(due, Queued::Step(action));
             }
             InteractiveStep::Lose(id) => {
                 let was_in_flight = self.drop_in_flight(now, id)?;
                 if !was_in_flight {
-                    return Ok(StepReport::Err("the message has already arrived".into()));
+                    let reason = "the message has already arrived; go back to drop it";
+                    return Ok(StepReport::Err(reason.into()));
                 }
             }
-            InteractiveStep::Read => self.read_from_nodes()?,
+            InteractiveStep::Read => {
+                self.end_wait_for_input(now)?;
+                self.read_from_nodes()?;
+            }
             InteractiveStep::End => {
                 let failure = Failure::new("the session ended");
                 return Err(failure.with_kind(FailureKind::SessionEnded));
             }
         }
         Ok(StepReport::Ok(story_time))
+    }
+
+    /// Returns the user's action, or why it cannot be performed `now`.
+    fn accept_step(&self, now: Instant, check: StepCheck) -> Result<Action, String> {
+        if now < self.story_start() {
+            return Err("the nodes are still warming up; try again in a moment".into());
+        }
+        let action = check(self.find_step_time(now))?;
+
+        // Without a free client, `perform` would end the run.
+        if let Some(node) = action.target_node() {
+            self.clients.find_free_client(node)?;
+        }
+        Ok(action)
     }
 
     /// Reads from every running node. Each node's last client is reserved for this, so that the

@@ -59,14 +59,12 @@ const shiftOf = node =>
 const endsOf = link => /** @type {[number, number]} */ (link.id.split('-').slice(1).map(Number));
 
 /**
- * Links are easy to hit, so several can lie under the pointer. The keyboard has no pointer.
+ * Links are easy to hit, so several can lie under the pointer.
  * @type {(event: MouseEvent) => [number, number] | undefined}
  */
-const findNearestLink = ({clientX, clientY, detail}) => {
+const findNearestLink = ({clientX, clientY}) => {
   const paths = /** @type {SVGPathElement[]} */ (
-    document
-      .elementsFromPoint(clientX, clientY)
-      .filter(each => detail && each.matches('.link .hit'))
+    document.elementsFromPoint(clientX, clientY).filter(each => each.matches('.link .hit'))
   );
   /** @type {(path: SVGPathElement) => number} */
   const distanceTo = path =>
@@ -88,7 +86,10 @@ const addLink = (a, b) => {
   const link = draw('g', {class: 'link', id: linkId(a, b)}, draw('path', {class: 'line', d}));
   if (b !== SERVICE && !isSaved) {
     link.append(draw('path', {class: 'hit', d}));
-    makeButton(link, describeLink(a, b), event => pressLink(...(findNearestLink(event) ?? [a, b])));
+    // A click by the keyboard has no `detail`, and no pointer.
+    makeButton(link, describeLink(a, b), event =>
+      pressLink(...((event.detail && findNearestLink(event)) || [a, b])),
+    );
   }
   // The hub's links come last, so they are on top.
   $('links').prepend(link);

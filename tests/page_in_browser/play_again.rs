@@ -1,0 +1,140 @@
+//! Checks what the playground shows after its tab has been closed, or its server restarted.
+
+use crate::page::{DIR, Page};
+use crate::play::{close_session, open_session, reload, write_node};
+use crate::play_processes::PORT;
+use crate::processes::{Server, testbed};
+
+/// Leaves the playground, as closing its tab does.
+fn leave(page: &mut Page) {
+    page.navigate("about:blank");
+    page.eval("until(() => location.href === 'about:blank')");
+}
+
+/// Opens the playground without the session storage of any earlier tab.
+fn open_as_new_tab(page: &mut Page, server: &Server) {
+    let source = r#"{"source":"try { sessionStorage.clear() } catch {}"}"#;
+    page.call("Page.enable", "{}");
+    let script = page.call("Page.addScriptToEvaluateOnNewDocument", source);
+
+    page.navigate(&format!("http://{}/", server.address));
+    page.eval("until(() => $('node-0'))");
+    page.call(
+        "Page.removeScriptToEvaluateOnNewDocument",
+        &script.to_string(),
+    );
+}
+
+/// Stops the server, and returns a command line that starts another on its port.
+fn stop(server: Server, args: &str) -> String {
+    let (_, port) = server.address.split_once(':').unwrap();
+    format!("play --port {port} {args}")
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_story_survives_closing_its_tab() {
+    let page = &mut Page::start();
+    for args in [
+        String::new(),
+        format!("--bin {}", write_node("port.py", PORT)),
+    ] {
+        let session = open_session(page, &args);
+        page.eval("giveValue(1); giveValue(2).then(() => editor.value += '# typed')");
+        leave(page);
+        open_as_new_tab(page, &session);
+        page.check(
+            "the story is back, with what was typed",
+            "/n1 11.*n2 12.*# typed/s.test(editor.value) || editor.value",
+        );
+        page.check(
+            "so is its history",
+            r"undo().then(undo).then(() => story.text.endsWith('n1 11\n') || story.text)",
+        );
+
+        page.eval("giveValue(3).then(() => Storage.prototype.setItem = () => {})");
+        leave(page);
+        open_as_new_tab(page, &session);
+        page.check(
+            "the story is back even if the browser has stored nothing",
+            "/broadcast n3/.test(story.text) || story.text",
+        );
+        close_session(page, session);
+    }
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_closed_tabs_story_outlasts_other_tabs_and_the_server() {
+    let page = &mut Page::start();
+    let session = open_session(page, "");
+    page.eval(r"giveValue(1).then(() => post('story', 'nodes 2\n'))");
+    leave(page);
+    open_as_new_tab(page, &session);
+    let has_value = "/n1 11/.test(story.text) || story.text";
+    page.check("another tab's story does not replace it", has_value);
+
+    leave(page);
+    let command = testbed(DIR.as_ref(), &stop(session, ""));
+    let session = Server::start(command);
+    open_as_new_tab(page, &session);
+    page.check("a new server begins anew", "!story.steps.length");
+    page.check(
+        "Undo has the story",
+        &format!("undo().then(() => {has_value})"),
+    );
+    close_session(page, session);
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_history_that_is_too_long_to_store_costs_no_text() {
+    let page = &mut Page::start();
+    let session = open_session(page, "");
+    page.eval(
+        "versions = Array(2000).fill({text: '#'.repeat(9000), typed: ''});
+         giveValue(1).then(() => editor.value += '# typed')",
+    );
+    reload(page);
+    page.check(
+        "it is back",
+        "/n1 11.*# typed/s.test(editor.value) || editor.value",
+    );
+    close_session(page, session);
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn an_open_page_follows_a_restarted_server() {
+    let page = &mut Page::start();
+    let port = format!("--bin {}", write_node("port.py", PORT));
+    let mut session = open_session(page, &port);
+
+    for (args, mode) in [(port.as_str(), "live"), ("", "memory")] {
+        page.eval("giveValue(1).then(() => until(() => valuesOf(1).values.length))");
+        // The test does the reload that the page asks for, which would destroy an expression.
+        page.eval(
+            "navigation.onnavigate = event => {
+               event.preventDefault();
+               window.wantsReload = event.navigationType === 'reload';
+             }; 0",
+        );
+        let command = testbed(DIR.as_ref(), &stop(session, args));
+        session = Server::start(command);
+        page.eval("until(() => window.wantsReload)");
+        reload(page);
+
+        page.check(
+            &format!("{mode}: the page shows the new run"),
+            &format!("document.body.dataset.mode === '{mode}' && !run.requests.length"),
+        );
+        page.check(
+            "Undo has the old story",
+            "undo().then(() => /broadcast n1/.test(story.text) || story.text)",
+        );
+    }
+    // Requests have failed while the page's own server was gone.
+    page.problems
+        .retain(|it| !it.contains(r#""source":"network""#));
+    close_session(page, session);
+}
