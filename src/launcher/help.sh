@@ -20,7 +20,7 @@ exit_if_help() {
 
 print_help() {
     case $1 in
-    node) cat src/hubcast/usage.txt && return ;;
+    node) cat src/full_node/usage.txt && return ;;
     version) exit_if_help version ;;
     options) ;; # A topic, but no command.
     *) require_command "$1" ;;

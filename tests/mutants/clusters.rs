@@ -2,11 +2,11 @@
 
 use crate::patched::Patch;
 
-const CENSUS: &str = "src/hubcast/cluster/census.rs";
-const NODE: &str = "src/hubcast/node/cluster.rs";
-const ROLL_CALL: &str = "src/hubcast/cluster/roll_call.rs";
-const JOIN: &str = "src/hubcast/ordered/voter/join.rs";
-const FOUNDING: &str = "src/hubcast/consensus/founding.rs";
+const CENSUS: &str = "src/full_node/cluster/census.rs";
+const NODE: &str = "src/full_node/node/cluster.rs";
+const ROLL_CALL: &str = "src/full_node/cluster/roll_call.rs";
+const JOIN: &str = "src/full_node/ordered/voter/join.rs";
+const FOUNDING: &str = "src/full_node/consensus/founding.rs";
 
 pub const CLUSTERS: &[Patch] = &[
     Patch {
@@ -71,13 +71,13 @@ pub const CLUSTERS: &[Patch] = &[
     },
     Patch {
         name: "init_ok does not wait for the roll call",
-        file: "src/hubcast/node/init.rs",
+        file: "src/full_node/node/init.rs",
         right: "self.status().is_some()",
         wrong: "true",
     },
     Patch {
         name: "the first of two voters commits alone without a journal",
-        file: "src/hubcast/consensus/replication.rs",
+        file: "src/full_node/consensus/replication.rs",
         right: "self.has_disk && peer.contact",
         wrong: "peer.contact",
     },
@@ -107,13 +107,13 @@ pub const CLUSTERS: &[Patch] = &[
     },
     Patch {
         name: "a node serves clients during a conflict",
-        file: "src/hubcast/node/dispatch.rs",
+        file: "src/full_node/node/dispatch.rs",
         right: "self.reject_in_conflict()?;",
         wrong: "let _ = self.reject_in_conflict();",
     },
     Patch {
         name: "a stale journal is overwritten",
-        file: "src/hubcast/journal/mod.rs",
+        file: "src/full_node/journal/mod.rs",
         right: "self.keep_copy(label)?;",
         wrong: "format!(\"journal.{label}\");",
     },
@@ -155,7 +155,7 @@ pub const CLUSTERS: &[Patch] = &[
     },
     Patch {
         name: "a voter accepts a log with another cluster ID",
-        file: "src/hubcast/consensus/receive.rs",
+        file: "src/full_node/consensus/receive.rs",
         right: "if self.is_dead(message.body.entries().iter()) {",
         wrong: "if self.is_dead(message.body.entries().iter()) && false {",
     },

@@ -3,11 +3,11 @@
 
 use crate::patched::Patch;
 
-const ROUTES: &str = "src/hubcast/ordered/transport/routes.rs";
-const TRANSPORT: &str = "src/hubcast/ordered/transport/mod.rs";
-const TRANSFERS: &str = "src/hubcast/ordered/transport/transfers.rs";
-const PREVOTE: &str = "src/hubcast/ordered/voter/prevote.rs";
-const REQUESTS: &str = "src/hubcast/ordered/requests.rs";
+const ROUTES: &str = "src/full_node/ordered/transport/routes.rs";
+const TRANSPORT: &str = "src/full_node/ordered/transport/mod.rs";
+const TRANSFERS: &str = "src/full_node/ordered/transport/transfers.rs";
+const PREVOTE: &str = "src/full_node/ordered/voter/prevote.rs";
+const REQUESTS: &str = "src/full_node/ordered/requests.rs";
 
 pub const PROGRESS: &[Patch] = &[
     Patch {
@@ -54,7 +54,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "a long message is resent while it is in flight",
-        file: "src/hubcast/consensus/send.rs",
+        file: "src/full_node/consensus/send.rs",
         right: "self.peers[voter].is_receiving = is_receiving;",
         wrong: "self.peers[voter].is_receiving = is_receiving && false;",
     },
@@ -102,7 +102,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "kafka entries only ever travel down",
-        file: "src/hubcast/workload/log/mod.rs",
+        file: "src/full_node/workload/log/mod.rs",
         right: "effects.may_parent_lack_items = true;",
         wrong: "",
     },
@@ -120,13 +120,13 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "only the timer repeats a long command",
-        file: "src/hubcast/ordered/voter/turn.rs",
+        file: "src/full_node/ordered/voter/turn.rs",
         right: "self.timer.retry_stuck_commands(now, replica);",
         wrong: "",
     },
     Patch {
         name: "other nodes' commands crowd out a voter's own",
-        file: "src/hubcast/ordered/voter/turn.rs",
+        file: "src/full_node/ordered/voter/turn.rs",
         right: "command, self.reserve())",
         wrong: "command, 0)",
     },
@@ -150,7 +150,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "a candidate that is far behind gets the whole log from every voter",
-        file: "src/hubcast/ordered/voter/turn.rs",
+        file: "src/full_node/ordered/voter/turn.rs",
         right: "replica.stand_for_election()",
         wrong: "false",
     },
@@ -162,19 +162,19 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "a busy leader never hands the lead back",
-        file: "src/hubcast/ordered/voter/turn.rs",
+        file: "src/full_node/ordered/voter/turn.rs",
         right: "self.hand_back.update(now, timeout, replica);",
         wrong: "let _ = timeout;",
     },
     Patch {
         name: "a new leader sends its whole log to voters that have not voted",
-        file: "src/hubcast/consensus/election.rs",
+        file: "src/full_node/consensus/election.rs",
         right: "&& may_lack_much {",
         wrong: "&& may_lack_much && false {",
     },
     Patch {
         name: "a command waits for the long timer of a watch",
-        file: "src/hubcast/ordered/voter/timer.rs",
+        file: "src/full_node/ordered/voter/timer.rs",
         right: "*expires_at = (now + time).min(*expires_at);",
         wrong: "let _ = expires_at;",
     },
@@ -186,13 +186,13 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "timeouts repeat commands that have been delivered",
-        file: "src/hubcast/ordered/voter/timer.rs",
+        file: "src/full_node/ordered/voter/timer.rs",
         right: "self.echo_until = now + ECHO_TIME;",
         wrong: "self.echo_until = now - ECHO_TIME;",
     },
     Patch {
         name: "all registers share one hash",
-        file: "src/hubcast/item/verbatim.rs",
+        file: "src/full_node/item/verbatim.rs",
         right: "words.fold(0, |hash, word| mix(hash ^ word))",
         wrong: "words.fold(0, |hash, word| mix(hash ^ word)) << 16",
     },
@@ -214,13 +214,13 @@ pub const PROGRESS: &[Patch] = &[
 pub const RACES: &[Patch] = &[
     Patch {
         name: "a new disk takes the founding entry of its predecessor",
-        file: "src/hubcast/node/segments.rs",
+        file: "src/full_node/node/segments.rs",
         right: "if self.has_unchecked_items(message) {",
         wrong: "if self.has_unchecked_items(message) && self.cluster().is_some() {",
     },
     Patch {
         name: "a missed probe leaves a timer in the past",
-        file: "src/hubcast/gossip/detector/yardstick.rs",
+        file: "src/full_node/gossip/detector/yardstick.rs",
         right: "            self.probe_at = now + PAUSE;",
         wrong: "            self.probe_at = self.probe_at.min(now + PAUSE);",
     },
@@ -242,19 +242,19 @@ pub const LIVELOCKS: &[Patch] = &[
     },
     Patch {
         name: "a change of clusters leaves a timer in the past",
-        file: "src/hubcast/node/cluster.rs",
+        file: "src/full_node/node/cluster.rs",
         right: "                self.run_workload(now);\n",
         wrong: "",
     },
     Patch {
         name: "handing back the lead repeats large entries",
-        file: "src/hubcast/consensus/election.rs",
+        file: "src/full_node/consensus/election.rs",
         right: " && !self.is_long(self.durable.commit)",
         wrong: "",
     },
     Patch {
         name: "a request that expires at the last instant gets no error",
-        file: "src/hubcast/ordered/requests.rs",
+        file: "src/full_node/ordered/requests.rs",
         right: "effects.now <= request.created + self.patience",
         wrong: "effects.now < request.created + self.patience",
     },

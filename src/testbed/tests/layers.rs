@@ -135,7 +135,7 @@ fn check_layers(directory: &str, root: &str) {
 
 #[test]
 fn node_imports_point_downwards() {
-    check_layers("hubcast", include_str!("../../hubcast/mod.rs"));
+    check_layers("full_node", include_str!("../../full_node/mod.rs"));
 }
 
 #[test]

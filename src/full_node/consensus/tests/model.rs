@@ -1,6 +1,6 @@
 //! Explores every order of events, within bounds.
 //!
-//! The [model checker](crate::hubcast::model_checker) visits every state reachable from a
+//! The [model checker](crate::full_node::model_checker) visits every state reachable from a
 //! [`Situation`]. Messages may be reordered, duplicated or dropped, and timeouts and memory loss
 //! can happen at any time.
 //!
@@ -19,7 +19,7 @@ use super::Replica;
 use super::cluster::{Input, ReplicaGroup, Violation};
 use super::node::{AdmissionRequest, Envelope, Node};
 use super::world::World;
-use crate::hubcast::model_checker::{Model, check_all_states, fingerprint};
+use crate::full_node::model_checker::{Model, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
 
 /// How many times each kind of event may occur.

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::census::FIRST_ROUND;
 use super::*;
-use crate::hubcast::model_checker::{Model, Violation, check_all_states, fingerprint};
+use crate::full_node::model_checker::{Model, Violation, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
 use crate::time::Instant;
 

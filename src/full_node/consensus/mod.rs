@@ -63,7 +63,7 @@
 //!
 //! Why must the highest term win, rather than the longest log? Voter 0 may have led term 0 in
 //! isolation and accumulated many entries that nobody else has, while the others committed a single
-//! entry in term 1. The tests in `src/hubcast/consensus/tests/scenarios.rs` demonstrate this, and
+//! entry in term 1. The tests in `src/full_node/consensus/tests/scenarios.rs` demonstrate this, and
 //! show what the other rules prevent.
 //!
 //! # Loss of memory

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::roll_call::{Roll, RollCall, Standing};
-use crate::hubcast::model_checker::{Model, Violation, check_all_states, fingerprint};
+use crate::full_node::model_checker::{Model, Violation, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
 
 #[derive(Debug)]

@@ -7,7 +7,7 @@
 //! - restarts at any time: with the old items, without them, or with a clock that was set back.
 //!   Messages from the earlier incarnation may still be in flight.
 //!
-//! The [model checker](crate::hubcast::model_checker) visits every state reachable within the
+//! The [model checker](crate::full_node::model_checker) visits every state reachable within the
 //! [`Bounds`].
 //!
 //! **Time** is not part of the state: any running timer may expire next, whatever its deadline.
@@ -40,7 +40,7 @@
 use std::fmt;
 
 use super::*;
-use crate::hubcast::model_checker::{Model, Violation, check_all_states, fingerprint};
+use crate::full_node::model_checker::{Model, Violation, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
 
 #[derive(Clone, Copy, Debug)]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::super::quorum::Tally;
 use super::super::{Entry, Founding, LogPart, Record, Replica};
 use super::node::{AdmissionRequest, Command, Envelope, Node, State};
-pub use crate::hubcast::model_checker::Violation;
+pub use crate::full_node::model_checker::Violation;
 
 /// An input to a voter.
 #[derive(Clone, Debug)]
