@@ -1,8 +1,8 @@
 //! The full node. Its modules are re-exported at the crate root, as in `hubcast::gossip`.
 //!
 //! Each module uses only those below it, and a test checks that. A link carries items without
-//! knowing their workload, and a workload never sees a link. Only `stdio` and `bin` call the
-//! operating system.
+//! knowing their workload, and a workload never sees a link. Only `bin` calls the operating
+//! system. Below them all is `src/common/`, which the testbed uses too.
 //!
 //! | module | job |
 //! |---|---|
@@ -19,10 +19,6 @@
 //! | `link` | a reliable stream between two neighbours |
 //! | `item` | what those streams carry |
 //! | `limits` | size thresholds |
-//! | `stdio` | the poll loop, large writes, signals and `exec` |
-//! | `message` | the envelope, and the fields of a body |
-//! | `json` | the parser and the writer |
-//! | `time` | instants |
 //! | `model_checker` | the search behind the model tests |
 //!
 //! Read `src/star.rs` first. Then read `message`, `workload`, `node`, `gossip`, `link`, `journal`
@@ -39,14 +35,10 @@ pub mod event;
 pub mod gossip;
 pub mod item;
 pub mod journal;
-pub mod json;
 pub mod limits;
 pub mod link;
-pub mod message;
 #[cfg(test)]
 mod model_checker;
 pub mod node;
 pub mod ordered;
-pub mod stdio;
-pub mod time;
 pub mod workload;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::processes::testbed;
 use crate::random::Random;

@@ -37,7 +37,7 @@ fn ids_from_another_program_are_valid_unless_duplicated() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_workload_passes_with_partitions_kills_and_pauses() {
-    for (workload, _) in hubcast::workload::Name::ALL {
+    for (workload, _) in hubcast::workload_name::Name::ALL {
         let args = format!(
             "workload {workload} --virtual --node-count 5 --nemesis partition,kill,pause \
              --nemesis-interval 1.5 --seed 2 --bin hubcast"

@@ -15,7 +15,7 @@ use std::time::Duration;
 mod disk;
 
 use disk::Files;
-use hubcast::config::{self, Command, Config, UsageError};
+use hubcast::config::{self, Command, Config};
 use hubcast::event::{Event, Level};
 use hubcast::journal::{CorruptRecord, Journal, MIN_COMPACTION_LENGTH};
 use hubcast::json::Json;
@@ -24,6 +24,7 @@ use hubcast::stdio::{
     Arrival, Input, Line, LogOutput, MAX_LINE, Output, end_on_signals_as_process_1, exec_neighbour,
 };
 use hubcast::time::Instant;
+use hubcast::usage::{self, UsageError};
 
 /// Buffered output or records are written early once they reach this many bytes.
 ///
@@ -144,7 +145,7 @@ fn with_command_first(args: &[String]) -> Option<String> {
     let at = (0..args.len())
         .find(|&at| COMMANDS.contains(&args[at].as_str()) && is_after_options(at))?;
 
-    let mut words: Vec<String> = args.iter().map(|arg| config::quote(arg)).collect();
+    let mut words: Vec<String> = args.iter().map(|arg| usage::quote(arg)).collect();
     // The testbed has --workload too. Any other option asks for the full node, and needs --bin.
     let is_node_option = |arg: &String| arg.starts_with("--") && !arg.starts_with("--workload");
     if args[..at].iter().any(is_node_option) && !args.iter().any(|it| it.starts_with("--bin")) {

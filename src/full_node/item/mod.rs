@@ -6,8 +6,6 @@
 pub(crate) mod buckets;
 mod crc32;
 mod effects;
-pub mod interval_set;
-mod name;
 pub(crate) mod spelling;
 pub mod verbatim;
 
@@ -15,7 +13,6 @@ use crate::json::{self, Json};
 pub use buckets::Buckets;
 pub use crc32::crc32;
 pub use effects::{Effects, NodeInfo};
-pub use name::Name;
 
 /// An [item](crate::workload): how it is encoded, and where it is sent.
 pub trait Item: Clone + std::fmt::Debug + PartialEq + 'static {

@@ -7,9 +7,9 @@ use super::records::{
     Header, VERSION, VERSION_OF_FORMATS_2_AND_3, VERSION_WITHOUT_MARKERS, VERSION_WITHOUT_WORKLOAD,
 };
 use crate::consensus::min_voters;
-use crate::item::Name;
 use crate::json::Json;
 use crate::message::clip;
+use crate::workload_name::Name;
 
 const NO_HEADER: &str = "a journal must begin with its version, node and workload";
 

@@ -5,9 +5,10 @@ use std::iter::Peekable;
 
 use super::crc32;
 use crate::cluster::Member;
-use crate::item::{Item, Name};
+use crate::item::Item;
 use crate::json::{self, Json, Object};
 use crate::workload::Workload;
+use crate::workload_name::Name;
 
 /// The current format version, as written in the header.
 pub(super) const VERSION: i64 = 8;

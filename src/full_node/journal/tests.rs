@@ -4,10 +4,10 @@ use super::records::{
     VERSION_WITHOUT_MARKERS, write_record,
 };
 use super::*;
-use crate::item::Name;
 use crate::json;
 use crate::test_text::Text;
 use crate::workload::json_set::{JsonBroadcast, Value};
+use crate::workload_name::Name;
 
 fn header(node: &str) -> Header<'_> {
     Header {

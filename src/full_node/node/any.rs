@@ -10,7 +10,6 @@ use std::io;
 use super::Node;
 use crate::config::Config;
 use crate::event::Event;
-use crate::item::Name;
 use crate::journal::{Disk, Journal};
 use crate::limits::Limits;
 use crate::link::LinkState;
@@ -23,6 +22,7 @@ use crate::workload::list_append::TxnListAppend;
 use crate::workload::log::Log;
 use crate::workload::txn::Txn;
 use crate::workload::unique_ids::UniqueIds;
+use crate::workload_name::Name;
 
 /// A node with any workload, as its driver sees it.
 ///

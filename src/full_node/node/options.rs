@@ -29,12 +29,12 @@ use std::collections::BTreeMap;
 use super::Running;
 use crate::config::Config;
 use crate::event::Event;
-use crate::item::Name;
 use crate::json::{Json, Object};
 use crate::link::Segment;
 use crate::message::{self, Fields, Message, Refusal};
 use crate::tree;
 use crate::workload::Workload;
+use crate::workload_name::Name;
 
 /// The options that all nodes must share, as they were given.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -4,7 +4,6 @@
 //! is a common mistake. Several workloads share `read`, `add` and `txn`; their fields tell them
 //! apart. A request that the node's own workload accepts too, such as a plain `read`, goes unnoticed.
 
-use crate::item::Name;
 use crate::json::Json;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
 use crate::workload::Workload;
@@ -16,6 +15,7 @@ use crate::workload::list_append::TxnListAppend;
 use crate::workload::log::Log;
 use crate::workload::txn::Txn;
 use crate::workload::unique_ids::UniqueIds;
+use crate::workload_name::Name;
 
 /// Rejects a keyed `read` in a keyless workload, where it would otherwise succeed.
 pub(super) fn reject_keyed_read(own: Name, message: &Message<'_>) -> Result<(), Refusal> {

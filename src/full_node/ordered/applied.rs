@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::parts::group;
 use super::{Origin, ProcessId};
-use crate::item::interval_set::IntervalSet;
+use crate::interval_set::IntervalSet;
 use crate::item::{Digest, Ranges, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
 use crate::message::Fields;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use crate::item::interval_set::IntervalSet;
+use crate::interval_set::IntervalSet;
 use crate::item::verbatim::Verbatim;
 
 /// Replies longer than this many bytes are sent in parts of this size, so that millions of values

@@ -55,9 +55,7 @@ pub mod unique_ids;
 
 use crate::cluster::Member;
 pub use crate::item::spelling::Equality;
-pub use crate::item::{
-    Buckets, Digest, Effects, Item, Name, NodeInfo, Route, Run, interval_set, verbatim,
-};
+pub use crate::item::{Buckets, Digest, Effects, Item, NodeInfo, Route, Run, verbatim};
 
 use crate::item::verbatim::Verbatim;
 use crate::json::Json;

@@ -1,6 +1,6 @@
 //! Maelstrom options that are spelled differently here or have no effect.
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::run::options::Options;
 use crate::support::args::split_node_args;

@@ -1,6 +1,6 @@
 //! Completes a [refusal](Failure::refusal) with the commands to type instead.
 
-use hubcast::config::UsageError;
+use hubcast::usage::UsageError;
 
 use super::parse_or_refuse;
 use crate::nodes::choice::{spell_full_node, spell_star};

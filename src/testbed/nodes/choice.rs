@@ -7,7 +7,7 @@
 
 use std::path::{Path, PathBuf};
 
-use hubcast::config::UsageError;
+use hubcast::usage::UsageError;
 
 use super::program::{self, Program};
 use super::tested::{FULL_NODE, TestedNode};

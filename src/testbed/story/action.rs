@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use hubcast::json::Json;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::{Subject, WORKLOADS};
 use crate::workloads::{Load, Operation};

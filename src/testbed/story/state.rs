@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::words::list_workloads;
 use super::{Action, WORKLOADS};

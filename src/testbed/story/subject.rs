@@ -1,6 +1,6 @@
 //! Which workloads stories support.
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 /// The workloads that have a [`Subject`]. A story uses the first that supports all its requests.
 pub const WORKLOADS: [Name; 5] = [

@@ -4,7 +4,7 @@ use std::iter::Peekable;
 use std::str::SplitWhitespace;
 use std::time::Duration;
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::{Action, Interception, Pick, WORKLOADS};
 use crate::support::words::join_with_or;

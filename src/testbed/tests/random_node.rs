@@ -7,7 +7,7 @@ use std::path::Path;
 
 use hubcast::json::Json;
 use hubcast::time::Instant;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::cli::run_options;
 use crate::explain::ExplainedRun;

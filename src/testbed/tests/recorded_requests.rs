@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use hubcast::json::Json;
 use hubcast::time::Instant;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::in_scratch_dir;
 use super::lines::{addresses, field, send, text};

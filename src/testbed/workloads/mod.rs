@@ -47,7 +47,7 @@ pub mod txn_rw_register;
 pub mod unique_ids;
 mod verdict;
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 pub use anomaly_kind::{AnomalyKind, Pair};
 pub use contradiction::{Contradiction, FinalRead, OperationId};

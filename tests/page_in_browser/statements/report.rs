@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::page::{DIR, Page};
 use crate::processes::{installed, quote, root, write_script};

@@ -2,10 +2,10 @@
 
 use super::line;
 use super::network::config;
-use crate::item::Name;
 use crate::limits::{Limit, Limits};
 use crate::node::build_node_with_limits;
 use crate::time::Instant;
+use crate::workload_name::Name;
 
 #[test]
 fn serves_pipelined_reads_in_bounded_chunks_within_a_turn() {

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use super::network::{Network, ms};
 use super::take_error;
 use crate::event::Event;
-use crate::item::Name;
 use crate::journal::crc32;
 use crate::json::Json;
 use crate::test_text::Text;
+use crate::workload_name::Name;
 
 /// Starts a cluster from these journals, with the clocks set to day `generation`.
 pub fn start(workload: Name, generation: u64, journals: &[impl AsRef<[u8]>]) -> Network {

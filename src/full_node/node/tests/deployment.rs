@@ -10,9 +10,9 @@ use super::clusters::{await_reply, read_key, start};
 use super::network::{Network, ms};
 use crate::consensus::MAX_VOTERS;
 use crate::event::{Event, Level};
-use crate::item::Name;
 use crate::limits::{Limit, Limits};
 use crate::test_random::Random;
+use crate::workload_name::Name;
 
 /// Enough for all the voters, and one node that is not a voter.
 pub const MACHINES: usize = MAX_VOTERS + 1;

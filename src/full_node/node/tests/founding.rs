@@ -4,10 +4,10 @@ use super::clusters::{assert_writes, await_reply, read, start};
 use super::line;
 use super::network::{Network, config, ms};
 use crate::event::Event;
-use crate::item::Name;
 use crate::node::{AnyNode, build_node};
 use crate::test_text::Text;
 use crate::time::Instant;
+use crate::workload_name::Name;
 
 fn founded(nodes: usize) -> Network {
     let mut network = Network::new(Name::TxnListAppend, nodes, ms(5));

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use super::JsonBroadcast;
 use super::network::{Network, config, ms, with_hubs};
-use crate::item::Name;
 use crate::limits::{Limit, Limits};
 use crate::link::Link;
 use crate::workload::json_set::Value;
+use crate::workload_name::Name;
 
 /// The size of a value that earns a grace period of 12 s.
 const LARGE: usize = 800_000;

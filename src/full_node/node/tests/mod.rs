@@ -19,10 +19,10 @@ mod wrong_workload;
 
 use super::*;
 use crate::gossip::PROBE_INTERVAL;
-use crate::item::Name;
 use crate::json::Json;
 use crate::test_text::Text;
 use crate::workload::json_set::JsonBroadcast;
+use crate::workload_name::Name;
 use std::time::Duration;
 
 // Helpers that drive a node.

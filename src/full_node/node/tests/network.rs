@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::config::Config;
-use crate::item::Name;
 use crate::journal::Journal;
 use crate::journal::memory_disk::MemoryDisk;
 use crate::json::Json;
@@ -13,6 +12,7 @@ use crate::message::Message;
 use crate::node::{AnyNode, Node, build_node_with_limits};
 use crate::time::Instant;
 use crate::workload::Workload;
+use crate::workload_name::Name;
 
 pub const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)

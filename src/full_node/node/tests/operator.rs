@@ -6,10 +6,10 @@ use super::network::{Network, config, ms};
 use super::take_error;
 use crate::consensus::{MAX_VOTERS, min_voters};
 use crate::event::{Event, describe_blocked_shrink};
-use crate::item::Name;
 use crate::limits::{Limit, Limits};
 use crate::test_size::full_or_reduced;
 use crate::test_text::Text;
+use crate::workload_name::Name;
 
 /// Starts a cluster with journals, and writes "x" to key 0.
 fn founded(workload: Name, nodes: usize) -> Network {

@@ -6,9 +6,9 @@ use super::network::{Network, config, ms, with_hubs};
 use super::{line, take_error};
 use crate::config::Config;
 use crate::event::Event;
-use crate::item::Name;
 use crate::limits::Limits;
 use crate::test_text::Text;
+use crate::workload_name::Name;
 
 /// Long enough for retransmissions and a failover.
 const SETTLE: Duration = ms(8000);

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use super::network::{Network, config, ms, with_hubs};
 use crate::consensus::Record;
-use crate::item::Name;
 use crate::json::Json;
 use crate::limits::{Limit, Limits};
 use crate::test_text::Text;
 use crate::workload::Workload;
 use crate::workload::lin_kv::LinKv;
 use crate::workload::txn::Txn;
+use crate::workload_name::Name;
 
 const VOTERS: [usize; 5] = [0, 1, 2, 3, 4];
 

@@ -2,8 +2,8 @@
 
 use super::JsonBroadcast;
 use super::network::{Network, ms};
-use crate::item::Name;
 use crate::json::Json;
+use crate::workload_name::Name;
 
 /// A state to transfer, and the links that carry it.
 #[derive(Clone, Copy, Debug)]

@@ -25,8 +25,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::consensus::{Body, Message};
+use crate::interval_set::IntervalSet;
 use crate::item::Ranges;
-use crate::item::interval_set::IntervalSet;
 use crate::limits::{Limit, Limits};
 use crate::ordered::wire::Part;
 use crate::ordered::{CommandOf, Letter, Packet, StateMachine, parts};

@@ -1,8 +1,8 @@
 //! The values that are signed 64-bit integers. They compress into ranges, where a million take a
 //! few bytes.
 
+use crate::interval_set::IntervalSet;
 use crate::item::buckets::mix;
-use crate::item::interval_set::IntervalSet;
 use crate::item::{Buckets, Ranges};
 use crate::limits::{Limit, Limits};
 

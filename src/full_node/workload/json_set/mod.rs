@@ -30,7 +30,7 @@ use std::collections::BTreeSet;
 
 use super::listing::Listing;
 use super::{Workload, unknown_request};
-use crate::item::interval_set::IntervalSet;
+use crate::interval_set::IntervalSet;
 use crate::item::verbatim::Verbatim;
 use crate::item::{Buckets, Effects, Run};
 use crate::json::{Json, encode_int};

@@ -1,10 +1,11 @@
 //! Multi-node tests for `kafka`.
 
 use super::*;
-use crate::item::{Item, Name};
+use crate::item::Item;
 use crate::ordered::test_cluster::{LogCluster, node_info};
 use crate::test_text::Text;
 use crate::workload::tests::read_item;
+use crate::workload_name::Name;
 
 const MAX_WAITING: usize = Limit::WaitingRequests.default_value();
 

@@ -14,7 +14,7 @@ use crate::tests::in_scratch_dir;
 use crate::workloads::{AnomalyKind, FindingKind, Rule, StableItem, Verdict};
 use crate::world::topology::Topology;
 use hubcast::time::Instant;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 /// The IDs of the runs in progress after each start.
 type Starts = Vec<Vec<&'static str>>;

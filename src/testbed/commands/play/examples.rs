@@ -1,6 +1,6 @@
 //! The stories in the playground's menu.
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::explain::transcript::star;
 use crate::nodes::program::Kind;

@@ -1,6 +1,6 @@
 //! Where a page's story comes from, and so which commands run it again.
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::commands::bin_option;
 use crate::nodes::tested::TestedNode;

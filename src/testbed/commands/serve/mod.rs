@@ -18,7 +18,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use hubcast::config::UsageError;
+use hubcast::usage::UsageError;
 
 use super::print;
 use crate::report::store::index;

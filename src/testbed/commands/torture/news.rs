@@ -52,7 +52,7 @@ pub fn find_news<'a>(stories: &[BuiltIn], ended: &'a Ended) -> Option<News<'a>> 
 
 #[cfg(test)]
 mod tests {
-    use hubcast::workload::Name;
+    use hubcast::workload_name::Name;
 
     use super::*;
     use crate::support::failure::Failure;

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::fs::File;
 use std::path::PathBuf;
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::plays::{Finding, Player, Symptom};
 use super::report::Report;

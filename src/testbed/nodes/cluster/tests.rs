@@ -4,8 +4,8 @@ use super::*;
 use crate::test_text::Text;
 use hubcast::json::Json;
 use hubcast::message::Message;
-use hubcast::workload::Name;
 use hubcast::workload::json_set::JsonBroadcast;
+use hubcast::workload_name::Name;
 
 /// A client's `broadcast` request. It has no `msg_id`, so the node does not reply.
 pub fn broadcast(node: usize, value: i64) -> Vec<u8> {

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 use hubcast::time::Instant;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::event::{Trigger, client_number};
 use super::flood::Flood;

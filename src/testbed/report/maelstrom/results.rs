@@ -12,7 +12,7 @@ use super::{Edn, function_name};
 use crate::run::result::{KindCounts, RunResult, Validity};
 use crate::workloads::{PossibleSums, Role};
 use hubcast::json::Json;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 /// The results, with the same keys and order as Maelstrom. `statistics` summarises the history.
 pub fn results(result: &RunResult, statistics: &Statistics) -> Edn {

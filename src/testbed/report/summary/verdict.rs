@@ -1,6 +1,6 @@
 //! The end of the report: the verdict, and what to try next.
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::Layout;
 use super::reasons::Reason;

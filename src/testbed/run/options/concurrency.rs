@@ -1,6 +1,6 @@
 //! The number of clients, in Maelstrom's notation.
 
-use hubcast::config::{self, UsageError};
+use hubcast::usage::{self, UsageError};
 
 /// The maximum value of `--concurrency`, in either form.
 const MAX_CLIENTS: u64 = 100_000;
@@ -19,7 +19,7 @@ impl Concurrency {
             Some(number) => (number, Concurrency::EachNode),
             None => (text, Concurrency::All),
         };
-        match config::parse_integer("--concurrency", number, 1, MAX_CLIENTS) {
+        match usage::parse_integer("--concurrency", number, 1, MAX_CLIENTS) {
             Ok(number) => Ok(concurrency(number as usize)),
             Err(_) => Err(UsageError(format!(
                 "--concurrency takes a number of clients from 1 to {MAX_CLIENTS}, or a number \

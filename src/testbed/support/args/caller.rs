@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-pub use hubcast::config::quote;
+pub use hubcast::usage::quote;
 
 use crate::support::failure::Failure;
 

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::support::words::join_with_or;
-use hubcast::config::{UsageError, find_similar, parse_integer};
+use hubcast::usage::{UsageError, find_similar, parse_integer};
 pub use spec::{NODE_OPTIONS, Spec, find_option, takes_value};
 
 /// The maximum duration an option accepts, in seconds.

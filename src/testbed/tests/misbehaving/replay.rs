@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::explain::causes::replay::{find_operation, replay};
 use crate::recording::reader::{Files, Recorded};

@@ -7,7 +7,7 @@ use crate::run::options::{Job, Options};
 use crate::tests::simulate;
 use crate::workloads::errors::ERRORS;
 use hubcast::json::Json;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 const REFERENCE: &str = include_str!("../../../docs/workloads.md");
 

@@ -6,7 +6,6 @@
 use hubcast::cluster::{Claim, ClusterId};
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
-use hubcast::workload::Name;
 use hubcast::workload::counter::{GCounter, PnCounter};
 use hubcast::workload::echo::Echo;
 use hubcast::workload::lin_kv::LinKv;
@@ -14,6 +13,7 @@ use hubcast::workload::list_append::TxnListAppend;
 use hubcast::workload::log::Log;
 use hubcast::workload::txn::Txn;
 use hubcast::workload::unique_ids::UniqueIds;
+use hubcast::workload_name::Name;
 
 use super::plan::Plan;
 use super::violation::{Lack, Violation};

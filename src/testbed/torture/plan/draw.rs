@@ -10,7 +10,7 @@ use hubcast::consensus::MAX_VOTERS;
 use hubcast::event::Level;
 use hubcast::link;
 use hubcast::time::Instant;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::{Fault, FaultEffect, Kill, MAX_DELAY, Plan, Request, Restart, Traits};
 use crate::support::rng::Rng;

@@ -3,7 +3,7 @@
 
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::draw::draw_ms;
 use super::{Fault, Kill, Plan, is_majority};

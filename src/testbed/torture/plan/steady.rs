@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use super::draw::{draw_ms, pick};
 use super::load::{BULK_KEY_BYTES, Call, Stream};

@@ -1,6 +1,6 @@
 //! How hubcast's workloads differ in what the torture test may do to them, and expect of them.
 
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 /// The properties of hubcast's implementation of a workload.
 #[derive(Clone, Copy, Debug, Default)]

@@ -571,7 +571,7 @@ impl Clients {
 
 #[cfg(test)]
 mod tests {
-    use hubcast::workload::Name;
+    use hubcast::workload_name::Name;
 
     use super::*;
 

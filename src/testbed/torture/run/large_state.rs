@@ -4,7 +4,7 @@
 //! that the voters keep them.
 
 use hubcast::json::{Json, Object};
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::nodes::cluster;
 use crate::torture::plan::Traits;

@@ -340,7 +340,7 @@ fn must_be_served(plan: &Plan, effect: &FaultEffect, node: usize) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use hubcast::workload::Name;
+    use hubcast::workload_name::Name;
 
     use super::*;
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use hubcast::json::{Json, Object};
 use hubcast::message::{ErrorCode, Fields, Message};
 use hubcast::time::Instant;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::nodes::cluster;
 use crate::support::rng::Rng;

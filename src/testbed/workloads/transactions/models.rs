@@ -3,7 +3,7 @@
 //! The names and rules follow Elle 0.2.2, which Maelstrom uses. Elle also accepts models that it
 //! has no rules for, such as `linearizable`. We reject those, because they would forbid nothing.
 
-use hubcast::config::UsageError;
+use hubcast::usage::UsageError;
 
 /// A kind of dependency cycle. A cycle means that no order of the transactions explains their
 /// reads. Each kind allows more types of dependency than the previous one.

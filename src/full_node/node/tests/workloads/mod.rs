@@ -12,10 +12,10 @@ mod transactions;
 
 use super::network::{Network, config, ms};
 use crate::config::Config;
-use crate::item::Name;
 use crate::json::Json;
 use crate::limits::Limits;
 use crate::test_text::Text;
+use crate::workload_name::Name;
 
 /// A node's clock reading at its first start, in microseconds.
 const CLOCK: u64 = 1_800_000_000_000_000;

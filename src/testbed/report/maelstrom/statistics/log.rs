@@ -203,7 +203,7 @@ impl Topic {
 #[cfg(test)]
 mod tests {
     use crate::report::maelstrom::statistics::tests::results;
-    use hubcast::workload::Name;
+    use hubcast::workload_name::Name;
 
     #[test]
     fn reports_lag_and_unseen_when_a_poll_misses_a_message() {

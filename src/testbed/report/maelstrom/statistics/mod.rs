@@ -14,7 +14,7 @@ use super::Edn;
 use super::history::{Op, value};
 use crate::workloads::{AnomalyKind, Pair, PossibleSums, Verdict};
 use hubcast::json::Json;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 /// Entries in `results.edn`.
 pub type Pairs = Vec<(&'static str, Edn)>;

@@ -145,7 +145,7 @@ mod tests {
     use crate::test_text::Text;
     use crate::workloads::broadcast::checker::Set;
     use crate::workloads::{Mark, OperationId};
-    use hubcast::workload::Name;
+    use hubcast::workload_name::Name;
 
     #[test]
     fn outcomes_match_jepsen() {

@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 use hubcast::time::Instant;
-use hubcast::workload::Name;
+use hubcast::workload_name::Name;
 
 use crate::recording::flood::{Flood, Pattern};
 use crate::run::result::Timeout;
