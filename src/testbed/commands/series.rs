@@ -3,11 +3,12 @@
 use std::path::Path;
 
 use super::is_interactive;
+use crate::commands::virtual_run::run_virtual;
 use crate::nodes::signals;
 use crate::recording::writer::Recording;
+use crate::run::ProgressLine;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
-use crate::run::{ProgressLine, run_virtual};
 use crate::support::failure::Failure;
 
 /// Messages per operation, and the median, p95 and maximum stable latency in milliseconds. All are

@@ -20,11 +20,12 @@ use std::ops::RangeBounds;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use crate::commands::virtual_run::run_virtual;
 use crate::nodes::sans_io::{Node, SansIoHost};
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::result::RunResult;
-use crate::run::{ProgressLine, run, run_virtual};
+use crate::run::{ProgressLine, run};
 use crate::support::failure::Failure;
 
 /// Calls `run` with a fresh temporary path, and deletes that directory afterwards.

@@ -7,7 +7,8 @@ use std::sync::LazyLock;
 
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::transcript::{DEFAULT_STORY, run_story};
+use crate::explain::transcript::DEFAULT_STORY;
+use crate::full_node::narrator::run_story;
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 use hubcast::time::Instant;

@@ -1,7 +1,7 @@
 //! Decides which failure to show the user while stories are still playing.
 
 use super::plays::{Ended, Finding};
-use crate::torture::stories::BuiltIn;
+use crate::commands::torture::stories::BuiltIn;
 
 /// The simplest story that has failed so far.
 pub struct News<'a> {
@@ -55,8 +55,8 @@ mod tests {
     use hubcast::workload_name::Name;
 
     use super::*;
+    use crate::commands::torture::stories::for_workload;
     use crate::support::failure::Failure;
-    use crate::torture::stories::for_workload;
 
     #[test]
     fn a_failure_is_told_without_waiting_for_longer_stories() {

@@ -12,6 +12,7 @@ use hubcast::workload_name::Name;
 use super::plays::{Finding, Player, Symptom};
 use super::report::Report;
 use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
+use crate::commands::torture::stories::{self, BuiltIn};
 use crate::commands::{handle_signals, print_error, stories::check_story};
 use crate::nodes::file_limit;
 use crate::nodes::program::Kind;
@@ -22,7 +23,6 @@ use crate::support::args::caller::{self, quote_path};
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::terminal::{Style, fill, paint};
 use crate::support::words::list;
-use crate::torture::stories::{self, BuiltIn};
 
 /// How many `torture` commands can test one workload in the same directory at once.
 const MAX_COMMANDS: usize = 32;

@@ -14,6 +14,8 @@ use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use crate::commands::stories::story_options;
+use crate::commands::torture::stories::BuiltIn;
+use crate::commands::virtual_run::run_virtual;
 use crate::commands::{check_for_signal, job};
 use crate::nodes::tested::TestedNode;
 use crate::nodes::{file_limit, locked};
@@ -21,11 +23,10 @@ use crate::recording::cleanup;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
-use crate::run::{ProgressLine, run, run_virtual};
+use crate::run::{ProgressLine, run};
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::terminal;
 use crate::support::{files, own_files};
-use crate::torture::stories::BuiltIn;
 
 mod finding;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Transcript, spaced};
 use crate::explain::causes::diagram::{self, MAX_LANES, Sentence};
-use crate::nodes::cluster;
+use crate::nodes::wire;
 use crate::story::Story;
 use crate::support::terminal::Style;
 use crate::world::network::MessageFault;
@@ -14,12 +14,12 @@ const MAX_VALUES: usize = 10;
 
 /// Whether a story's transcript has a space-time diagram, and so needs a legend for its marks.
 /// Larger stories get only the text.
-pub(super) fn has_lanes(story: &Story) -> bool {
+pub fn has_lanes(story: &Story) -> bool {
     story.nodes <= MAX_LANES
 }
 
 /// Names the roles in a cluster whose hub is the first node.
-pub(super) fn describe_roles(story: &Story) -> String {
+pub fn describe_roles(story: &Story) -> String {
     let roles = match story.nodes {
         _ if story.is_log() => " and the leader of term 0".into(),
         1 => " and has no leaves".into(),
@@ -31,17 +31,17 @@ pub(super) fn describe_roles(story: &Story) -> String {
 }
 
 /// The row that names the lanes, and says how the nodes are set up.
-pub(super) fn heading(story: &Story, setup: &str) -> String {
+pub fn heading(story: &Story, setup: &str) -> String {
     let words = format!("{setup}; latency {} ms", story.latency.as_millis());
 
     let lanes = if has_lanes(story) { story.nodes } else { 0 };
-    let names: Vec<String> = (0..lanes).map(cluster::name).collect();
+    let names: Vec<String> = (0..lanes).map(wire::name).collect();
     diagram::head(names.iter().map(String::as_str), &words)
 }
 
 impl Transcript {
     /// Adds a sentence, and its row to the text.
-    pub(super) fn add(&mut self, story: &Story, style: Style, sentence: Sentence) {
+    pub fn add(&mut self, story: &Story, style: Style, sentence: Sentence) {
         self.text += &if has_lanes(story) {
             diagram::draw(story.nodes, &sentence.marks, &sentence, style)
         } else {
@@ -53,7 +53,7 @@ impl Transcript {
 
 /// A delta's contents: `[11 12] at offset 4, ack 2`, or `ack 2` without values. The middle of a long
 /// list is left out.
-pub(super) fn describe_delta(offset: u64, values: &[i64], ack: u64) -> String {
+pub fn describe_delta(offset: u64, values: &[i64], ack: u64) -> String {
     let values = match values {
         [] => return format!("ack {ack}"),
         [first, second, .., last] if values.len() > MAX_VALUES => {
@@ -65,7 +65,7 @@ pub(super) fn describe_delta(offset: u64, values: &[i64], ack: u64) -> String {
 }
 
 /// The end of the sentence about sending a message with this `fault`. `loss` is that for a drop.
-pub(super) fn announce(fault: Option<MessageFault>, loss: &str) -> &str {
+pub fn announce(fault: Option<MessageFault>, loss: &str) -> &str {
     match fault {
         None => "",
         Some(MessageFault::Lose) => loss,
@@ -83,7 +83,7 @@ pub(super) fn announce(fault: Option<MessageFault>, loss: &str) -> &str {
 /// of the values 11 12, n1 is missing 12; n2 is down
 /// the acknowledged value 11 was lost
 /// ```
-pub(super) fn describe_values(
+pub fn describe_values(
     story: &Story,
     accepted: &BTreeSet<i64>,
     is_down: impl Fn(usize) -> bool,

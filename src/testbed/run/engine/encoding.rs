@@ -2,7 +2,7 @@
 
 use super::addresses::RequestId;
 
-use crate::nodes::cluster;
+use crate::nodes::wire;
 use crate::run::options::Options;
 use crate::workloads::Operation;
 use hubcast::json;
@@ -15,8 +15,8 @@ pub fn encode(
     kind: &'static str,
     fields: impl FnOnce(&mut Object<'_>),
 ) -> Vec<u8> {
-    cluster::line(&id.address.to_string(), node, |body| {
-        cluster::write_request(body, kind, id.msg_id, fields);
+    wire::line(&id.address.to_string(), node, |body| {
+        wire::write_request(body, kind, id.msg_id, fields);
     })
 }
 

@@ -22,7 +22,7 @@ use super::replies::add_link_counters;
 use super::silence::Sent;
 use super::transport::Route;
 use super::{Engine, Phase};
-use crate::nodes::cluster;
+use crate::nodes::wire;
 use crate::recording::event::{RunEvent, Trigger};
 use crate::run::result::Finding;
 use crate::support::failure::{Failure, FailureKind};
@@ -126,7 +126,7 @@ impl Engine<'_> {
 
             // The testbed adds an `id` to the envelope on delivery, so remove any that is there.
             let line = if json.get("id").is_some() {
-                cluster::line(sender, dest, |out| write_members(body, out))
+                wire::line(sender, dest, |out| write_members(body, out))
             } else {
                 line.to_vec()
             };
@@ -237,7 +237,7 @@ impl Engine<'_> {
         let short = short
             .filter(|it| it.get("type") == body.get("type"))
             .map(|fields| {
-                cluster::line(self.transport.name(src), dest, |out| {
+                wire::line(self.transport.name(src), dest, |out| {
                     write_members(&fields, out);
                     // Keep `in_reply_to`, which ties the reply to its request.
                     if let Some(reply) = body.get("in_reply_to") {

@@ -10,7 +10,7 @@ use super::events::{Packet, Queued, Trip};
 use super::floods::{Floods, Sent};
 use super::inbox::{Arrival, Inbox};
 use super::schedule::Schedule;
-use crate::nodes::cluster;
+use crate::nodes::wire;
 use crate::run::options::Options;
 use crate::run::result::Counts;
 use crate::support::failure::Failure;
@@ -306,7 +306,7 @@ impl Transport {
         let requester = &self.names[request.src];
         let reply = self.services.reply(service, requester, body);
         let is_stale = self.services.was_stale(service, requester, body);
-        let line = cluster::line(services::NAMES[service], requester, |message| {
+        let line = wire::line(services::NAMES[service], requester, |message| {
             write_fields(&reply, message);
             // As in Maelstrom, this is null if the request has no `msg_id`.
             message.value("in_reply_to", body.get("msg_id").unwrap_or(&Json::Null));

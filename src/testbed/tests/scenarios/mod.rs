@@ -29,7 +29,8 @@ use hubcast::message::Message;
 use hubcast::time::Instant;
 use hubcast::workload::json_set::JsonBroadcast;
 
-use crate::nodes::cluster::{self, Cluster, Next};
+use crate::full_node::cluster::{self, Cluster, Next};
+use crate::nodes::wire;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::support::rng::Rng;
@@ -214,7 +215,7 @@ impl Scenario {
         while let Some(event) = self.cluster.poll_event(node) {
             self.raised_epochs += usize::from(matches!(event, Event::EpochRaised { .. }));
             if let Event::Retransmitted { peer, .. } = event {
-                let peer = cluster::index(&peer).unwrap();
+                let peer = wire::index(&peer).unwrap();
                 let first = self.first_deltas[node * self.nodes() + peer];
                 self.retransmission_ages.push(self.now() - first.unwrap());
             }
@@ -248,7 +249,7 @@ impl Scenario {
     fn send(&mut self, src: usize, line: Vec<u8>) {
         let json = Json::parse(&line).unwrap();
         let message = Message::read(&json).unwrap();
-        let Some(dest) = cluster::index(message.dest) else {
+        let Some(dest) = wire::index(message.dest) else {
             return;
         };
         let now = self.now();

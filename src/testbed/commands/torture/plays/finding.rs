@@ -3,6 +3,7 @@
 use hubcast::json::Json;
 
 use crate::commands::stories::find_failed_item;
+use crate::commands::torture::stories::BuiltIn;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::{self, Cause, Explanation, ending};
 use crate::nodes::diagnosis::Diagnosis;
@@ -11,7 +12,6 @@ use crate::report::summary::Layout;
 use crate::run::result::{Outcome, Ranking};
 use crate::story::Subject;
 use crate::support::failure::Failure;
-use crate::torture::stories::BuiltIn;
 use crate::workloads::FindingKind;
 use crate::workloads::errors::find_error;
 

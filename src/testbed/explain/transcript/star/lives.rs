@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::events::Delta;
-use crate::nodes::cluster;
+use crate::nodes::wire;
 use crate::workloads::Mark;
 
 /// The restarts that have been described so far. A life is a number of earlier restarts.
@@ -75,9 +75,9 @@ impl Lives {
 
     fn name_life(&self, node: usize, life: usize) -> String {
         if self.has_restarted(node) {
-            cluster::name(node) + &letters(life)
+            wire::name(node) + &letters(life)
         } else {
-            cluster::name(node)
+            wire::name(node)
         }
     }
 }

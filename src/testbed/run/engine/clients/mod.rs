@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::addresses::{Address, Addresses, Purpose, RequestId};
 use super::encoding::{encode, write_fields, write_topology};
-use crate::nodes::cluster;
+use crate::nodes::wire;
 use crate::run::options::{Job, Options};
 use crate::support::rng::Rng;
 use crate::workloads::{Kind, Load, LocalEnd, Operation, Repetition};
@@ -57,7 +57,7 @@ impl Request {
     /// The line that takes this request to `node`.
     pub fn encode(&self, id: RequestId, node: usize, options: &Options) -> Vec<u8> {
         encode(id, &options.node_id(node), self.kind(), |body| match self {
-            Request::Init => cluster::write_names(body, node, &options.node_ids()),
+            Request::Init => wire::write_names(body, node, &options.node_ids()),
             Request::Topology => write_topology(options, body),
             Request::Operation(operation) | Request::Extra(operation) => {
                 write_fields(&operation.fields, body);
