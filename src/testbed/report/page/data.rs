@@ -10,7 +10,7 @@ use crate::run::options::Options;
 use crate::run::result::{KindCounts, Limits, compared, limits};
 use crate::support::terminal::strip_controls;
 use crate::workloads::{self, Role, StableItem};
-use hubcast::{json::Json, tree};
+use hubcast::json::Json;
 
 /// The maximum number of stable latencies in the chart.
 const MAX_STABLE: usize = 25_000;
@@ -71,11 +71,11 @@ fn replay_members(result: &ExplainedRun, dir: &Path) -> io::Result<Vec<Member>> 
 
 /// The index of each node's parent in hubcast's tree. The script expects -1 for the root.
 fn encode_parents(options: &Options) -> String {
-    let (nodes, hubs) = (options.nodes.count, options.hubs());
-    list((0..nodes).map(|node| {
-        let parent = tree::place(nodes, hubs, node).parent;
-        parent.map_or("-1".into(), |parent| parent.to_string())
-    }))
+    list(
+        options
+            .parents()
+            .map(|parent| parent.map_or("-1".into(), |parent| parent.to_string())),
+    )
 }
 
 /// A point in the latency chart: `[value, when it became known, latency]`, in microseconds.
