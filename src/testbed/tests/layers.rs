@@ -143,6 +143,45 @@ fn testbed_imports_point_downwards() {
     check_layers("testbed", include_str!("../main.rs"));
 }
 
+/// The modules of a directory of `src` that name a path which starts with `prefix` and leads
+/// neither to `src/common/` nor to the signature that it holds.
+fn find_users_of_the_full_node(directory: &str, prefix: &str) -> Vec<String> {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let (mut common, mut sources) = (BTreeMap::new(), BTreeMap::new());
+    read_sources(&src.join("common"), Module::new(), &mut common);
+    read_sources(&src.join(directory), Module::new(), &mut sources);
+
+    let is_common = |path: &str| {
+        let mut words = path.split(|c: char| !c.is_alphanumeric() && c != '_');
+        let name = words.next().unwrap_or_default();
+        name == "SIGNATURE" || common.contains_key(&vec![name.to_string()])
+    };
+    sources.retain(|_, code| !code.split(prefix).skip(1).all(is_common));
+    sources.keys().map(|module| module.join("::")).collect()
+}
+
+#[test]
+fn common_does_not_import_the_full_node() {
+    assert_eq!(find_users_of_the_full_node("common", "crate::"), [""; 0]);
+}
+
+#[test]
+fn one_folder_of_the_testbed_imports_the_full_node() {
+    let exceptions = [
+        // Prints the node's help.
+        "cli::help",
+        // Prints up to how many nodes one hub is the default.
+        "commands::scale",
+        // Tells the node's values from its digests, in any recording.
+        "explain::causes::fields::scan",
+        // Reads the node's arguments.
+        "run::options::full_node",
+    ];
+    let mut users = find_users_of_the_full_node("testbed", "hubcast::");
+    users.retain(|module| !module.starts_with("full_node::"));
+    assert_eq!(users, exceptions);
+}
+
 #[test]
 fn finds_cycles_through_submodules_braces_and_inline_paths() {
     let sources = [
