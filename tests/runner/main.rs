@@ -47,7 +47,7 @@ fn run(run_sh: &str, request: Request) -> io::Result<ExitCode> {
         Request::Ablation(filter) => exec(ignored_tests("ablation").env("MUTANT", filter)),
         Request::Lesson => exec(ignored_tests("lesson").args(["--skip", CHALLENGES])),
         Request::LessonChallenges => exec(ignored_tests("lesson").arg(CHALLENGES)),
-        Request::Pages => exec(&mut ignored_tests("page_in_browser")),
+        Request::Pages => exec(&mut ignored_tests("pages")),
     }
 }
 

@@ -182,8 +182,8 @@ mod tests {
             ("json --test=star", Some("json")),
             ("--test star a -- --exact b", Some("a --exact b")),
             ("--test star --release", None),
-            ("--test star --test play", None),
-            ("--test star_trace", None),
+            ("--test star --test pages", None),
+            ("--test star_model", None),
             ("star", None),
         ] {
             assert_eq!(parse_star(&words(args)), for_harness.map(words), "{args}");

@@ -2,7 +2,7 @@
 //!
 //! These tests are about what nodes *say*, so the nodes run in memory on a virtual clock: a seed
 //! determines the run, and a busy machine cannot change a verdict. Nodes that misbehave as
-//! processes, by exiting or writing half a line, are in `tests/testbed_process/faulty_nodes.rs`.
+//! processes, by exiting or writing half a line, are in `tests/testbed/faulty_nodes.rs`.
 //!
 //! | module | nodes |
 //! |---|---|

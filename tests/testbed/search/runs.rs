@@ -1,0 +1,149 @@
+//! A correct node passes every workload under random options, with the faults that it survives.
+
+use std::path::Path;
+
+use hubcast::workload_name::Name;
+
+use crate::processes::testbed;
+use crate::random::Random;
+use crate::search::recording::Recording;
+use crate::search::traces::{Claim, find_false_claim};
+
+/// A problem that a correct node may have: the parts that the command must contain, and a part of
+/// the problem. Do not add one to make a seed pass; find out whose bug it is.
+type Exception = (&'static [&'static str], &'static str);
+
+/// Exceptions for a run of any length.
+const EXCEPTIONS: &[Exception] = &[
+    // A rare type of request may only ever reach nodes that are down.
+    (&["--nemesis"], "timed out while the testbed had killed"),
+];
+
+/// Exceptions for a run that proves too little. A longer run must not need them.
+const TOO_LITTLE: &[Exception] = &[
+    // Maelstrom wants one success of each kind, and in a short run no `cas` may happen to match.
+    (&["-w lin-kv"], "no cas succeeded"),
+    // A fault can last for the whole load. The run then proves too little, and must not pass.
+    (&["--nemesis"], "succeeded, of"),
+    (&["--nemesis"], "too few to check the node"),
+    (&["--nemesis"], "was sent, so nothing was checked"),
+    (&["--nemesis"], "no value became stable"),
+    (
+        &["--nemesis"],
+        "no message was both acknowledged and polled",
+    ),
+    (&["--nemesis"], "no transaction depends on another"),
+    (&["--nemesis"], "none returned another transaction's write"),
+    // A short run can end before the nemesis gets to a kill, which a strict run requires.
+    (&["kill", "--strict"], "no node was killed"),
+];
+
+/// Draws the arguments of a run.
+pub fn draw(seed: u64) -> String {
+    let mut random = Random::new(seed);
+    let is_star = random.chance(15);
+    let (workload, _) = random.pick(&Name::ALL);
+    let (workload, node) = if is_star {
+        ("broadcast", "star")
+    } else {
+        (workload, "hubcast")
+    };
+
+    // `workload` adds our rules on plainly wrong data and on nodes that hang.
+    let command = ["test", "workload"][seed as usize % 2];
+    let mut args = format!(
+        "{command} -w {workload} --bin {node} --virtual --seed {seed} --node-count {} --rate {} \
+         --time-limit {} --latency {}",
+        random.pick(&[1, 2, 3, 3, 5, 5, 7]),
+        random.pick(&[5, 10, 20]),
+        random.pick(&[5, 10, 20]),
+        random.pick(&[0, 10, 100, 100, 300]),
+    );
+
+    // A kill can take the only star that has a value. Two workloads survive it without a journal.
+    let is_volatile = ["echo", "unique-ids"].contains(&workload) && random.chance(60);
+    let mut faults = vec!["partition", "pause"];
+    faults.retain(|_| random.chance(40));
+    if is_volatile || !is_star && random.chance(40) {
+        faults.push("kill");
+    }
+    if !faults.is_empty() {
+        let interval = random.pick(&["0.3", "1", "3", "10"]);
+        args += &format!(
+            " --nemesis {} --nemesis-interval {interval}",
+            faults.join(",")
+        );
+    }
+    if is_volatile {
+        args += " --volatile";
+    }
+
+    let spread = random.pick(&["--latency-dist uniform", "--latency-dist exponential"]);
+    for option in [
+        spread,
+        "--loss 0.05",
+        "--duplicate 0.2",
+        "--concurrency 4n",
+        "--strict",
+    ] {
+        if random.chance(25) {
+            args += &format!(" {option}");
+        }
+    }
+    args
+}
+
+/// Runs the testbed in `dir` with the arguments from [`draw`]. The error says what is wrong.
+pub fn check(dir: &Path, args: &str) -> Result<(), String> {
+    let problems = find_problems(dir, args)?;
+    if let Some(problem) = problems.iter().find(|it| !is_among(TOO_LITTLE, args, it)) {
+        return Err(format!("a correct node fails: {problem}"));
+    }
+    if problems.is_empty() {
+        return Ok(());
+    }
+
+    // A node that has stopped replying also proves too little, but more time does not help it.
+    // Faults must be rare enough for a correct node to recover between them.
+    let longer = "--time-limit 300 --nemesis-interval 10";
+    match find_problems(dir, &format!("{args} {longer}"))?.first() {
+        Some(problem) => Err(format!("a correct node fails with {longer}: {problem}")),
+        None => Ok(()),
+    }
+}
+
+/// Runs the testbed, and returns its problems other than the [`EXCEPTIONS`].
+fn find_problems(dir: &Path, args: &str) -> Result<Vec<String>, String> {
+    let workload = args.split(' ').nth(2).unwrap();
+    let command = args.split(' ').next().unwrap();
+    let run = Recording::of(&mut testbed(dir, args), &format!("{command}-{workload}"))?;
+    if !run.has_one_verdict() {
+        return Err("the screen, the exit code and results.json disagree".into());
+    }
+    if ["broadcast", "g-set"].contains(&workload)
+        && let Some(Claim { value, rule, .. }) = find_false_claim(dir, &run)
+    {
+        return Err(format!("`trace {value}` breaks the rule that {rule}"));
+    }
+
+    let problems = run.problems().filter(|it| !is_among(EXCEPTIONS, args, it));
+    Ok(problems.map(String::from).collect())
+}
+
+fn is_among(exceptions: &[Exception], args: &str, problem: &str) -> bool {
+    exceptions
+        .iter()
+        .any(|(options, part)| options.iter().all(|it| args.contains(it)) && problem.contains(part))
+}
+
+#[test]
+fn heavy_loss_does_not_decide_the_final_reads() {
+    let dir = crate::processes::empty_dir("final-reads-under-loss");
+    for seed in 1..=6 {
+        let run = "test -w lin-kv --virtual --node-count 3 --rate 10 --time-limit 10 --latency 100";
+        assert_eq!(
+            check(&dir, &format!("{run} --loss 0.2 --seed {seed}")),
+            Ok(())
+        );
+    }
+}
