@@ -1,8 +1,8 @@
 //! The full node. Its modules are re-exported at the crate root, as in `hubcast::gossip`.
 //!
 //! Each module uses only those below it, and a test checks that. A link carries items without
-//! knowing their workload, and a workload never sees a link. Only `bin` calls the operating
-//! system. Below them all is `src/common/`, which the testbed uses too.
+//! knowing their workload, and a workload never sees a link. Only `bin` calls the operating system.
+//! Below them all is `src/common/`, which the testbed uses too.
 //!
 //! | module | job |
 //! |---|---|
@@ -21,8 +21,8 @@
 //! | `limits` | size thresholds |
 //! | `model_checker` | the search behind the model tests |
 //!
-//! Read `src/star.rs` first. Then read `message`, `workload`, `node`, `gossip`, `link`, `journal`
-//! and `consensus`, each from its `mod.rs`, which defines its terms.
+//! Read `src/star.rs` first. Then read `workload`, `node`, `gossip`, `link`, `journal` and
+//! `consensus`, each from its `mod.rs`, which defines its terms.
 #![allow(
     rustdoc::private_intra_doc_links,
     reason = "the hidden modules are documented for readers of the source"

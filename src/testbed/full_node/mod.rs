@@ -1,5 +1,5 @@
-//! The parts of the testbed that look inside the full node. Nothing else may import it, apart from
-//! the exceptions in `tests/layers.rs`.
+//! The parts of the testbed that look inside the full node. The rest of the testbed uses only
+//! `src/common/`, apart from the four files that `src/testbed/tests/layers.rs` names.
 //!
 //! | module | content |
 //! |---|---|

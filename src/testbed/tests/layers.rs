@@ -1,5 +1,6 @@
 //! Checks import direction in the node and the testbed: top-level modules must follow the table in
-//! the root module, and siblings at any depth must not form a cycle. Tests may import anything.
+//! the root module, and siblings at any depth must not form a cycle. Only a few places may
+//! import the full node. Tests may import anything.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -108,9 +109,7 @@ fn find_cycles(imports: &Imports) -> Vec<String> {
 
 /// Checks a directory of `src` against the table in its root module.
 fn check_layers(directory: &str, root: &str) {
-    let mut sources = BTreeMap::new();
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    read_sources(&path.join(directory), Module::new(), &mut sources);
+    let sources = read_directory(directory, Module::new());
     let layers: Vec<&str> = root
         .lines()
         .filter_map(|line| line.strip_prefix("//! | ")?.split('`').nth(1))
@@ -143,30 +142,35 @@ fn testbed_imports_point_downwards() {
     check_layers("testbed", include_str!("../main.rs"));
 }
 
-/// The modules of a directory of `src` that name a path which starts with `prefix` and leads
-/// neither to `src/common/` nor to the signature that it holds.
-fn find_users_of_the_full_node(directory: &str, prefix: &str) -> Vec<String> {
+/// The sources in a directory of `src`, as submodules of `root`.
+fn read_directory(directory: &str, root: Module) -> BTreeMap<Module, String> {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let (mut common, mut sources) = (BTreeMap::new(), BTreeMap::new());
-    read_sources(&src.join("common"), Module::new(), &mut common);
-    read_sources(&src.join(directory), Module::new(), &mut sources);
+    let mut sources = BTreeMap::new();
+    read_sources(&src.join(directory), root, &mut sources);
+    sources
+}
 
-    let is_common = |path: &str| {
-        let mut words = path.split(|c: char| !c.is_alphanumeric() && c != '_');
-        let name = words.next().unwrap_or_default();
-        name == "SIGNATURE" || common.contains_key(&vec![name.to_string()])
+/// Those of the `sources` that name a path in the library which leads outside `src/common/`.
+fn find_users_of_the_full_node(mut sources: BTreeMap<Module, String>) -> Vec<String> {
+    let common = read_directory("common", Module::new());
+    let is_common = |path: &Module| match path.first().map(String::as_str) {
+        Some("common" | "SIGNATURE") => true,
+        Some(name) => common.contains_key(&vec![name.to_owned()]),
+        None => false,
     };
-    sources.retain(|_, code| !code.split(prefix).skip(1).all(is_common));
+
+    sources.retain(|module, code| !find_paths(module, code).iter().all(is_common));
     sources.keys().map(|module| module.join("::")).collect()
 }
 
 #[test]
 fn common_does_not_import_the_full_node() {
-    assert_eq!(find_users_of_the_full_node("common", "crate::"), [""; 0]);
+    let sources = read_directory("common", vec!["common".into()]);
+    assert_eq!(find_users_of_the_full_node(sources), [""; 0]);
 }
 
 #[test]
-fn one_folder_of_the_testbed_imports_the_full_node() {
+fn one_directory_of_the_testbed_imports_the_full_node() {
     let exceptions = [
         // Prints the node's help.
         "cli::help",
@@ -177,9 +181,15 @@ fn one_folder_of_the_testbed_imports_the_full_node() {
         // Reads the node's arguments.
         "run::options::full_node",
     ];
-    let mut users = find_users_of_the_full_node("testbed", "hubcast::");
-    users.retain(|module| !module.starts_with("full_node::"));
-    assert_eq!(users, exceptions);
+
+    // Only paths into the library count here, so they take the place of the testbed's own.
+    let mut sources = read_directory("testbed", Module::new());
+    sources.retain(|module, _| module.first().is_none_or(|top| top != "full_node"));
+    for code in sources.values_mut() {
+        let without_own = code.replace("crate::", "").replace("super::", "");
+        *code = without_own.replace("hubcast::", "crate::");
+    }
+    assert_eq!(find_users_of_the_full_node(sources), exceptions);
 }
 
 #[test]

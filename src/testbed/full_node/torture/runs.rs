@@ -80,8 +80,8 @@ impl Results {
     }
 }
 
-/// Runs `test.runs` random [plans](crate::full_node::torture) on all cores, until one fails. Prints that
-/// failure, or else the statistics of all runs. Returns whether every run passed.
+/// Runs `test.runs` random [plans](super) on all cores, until one fails. Prints that failure, or
+/// else the statistics of all runs. Returns whether every run passed.
 pub fn run_random_plans(test: &RandomRuns) -> bool {
     let started = std::time::Instant::now();
     // If the build cannot catch a panic, a panic hook has to print the failing run's seed.

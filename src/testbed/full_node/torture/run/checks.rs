@@ -183,8 +183,9 @@ impl Run<'_> {
         self.check_convergence(since)
     }
 
-    /// Checks that the nodes of each [component](crate::full_node::torture) have the same state, if they have
-    /// had enough time. `since` is when connectivity last changed. The statistics count the checks.
+    /// Checks that the nodes of each [component](crate::full_node::torture) have the same state,
+    /// if they have had enough time. `since` is when connectivity last changed. The statistics
+    /// count the checks.
     ///
     /// During the faults, a component must converge once none of its nodes has had a request for
     /// the length of the time limit. If none has got new data after `since`, it gets more time:

@@ -68,8 +68,8 @@ impl Run<'_> {
     }
 
     /// Gives these stopped nodes the journals of an
-    /// [earlier cluster](crate::full_node::torture::plan::Plan::earlier_cluster), as of `time`. Does nothing
-    /// unless the other voters form a majority in the current cluster.
+    /// [earlier cluster](crate::full_node::torture::plan::Plan::earlier_cluster), as of `time`.
+    /// Does nothing unless the other voters form a majority in the current cluster.
     pub(super) fn restore_stale_journals(
         &mut self,
         nodes: &[usize],
