@@ -165,7 +165,7 @@ fn a_pager_that_blocks_the_net_log_fails_no_correct_node() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn the_manuals_script_grades_a_class_and_repeats_no_old_grade() {
-    let manual = include_str!("../../src/docs/results.md");
+    let manual = include_str!("../../src/docs/ci.md");
     let script = manual.after("## Grading a class").between("```sh", "```");
 
     let dir = empty_dir("class");

@@ -195,7 +195,7 @@ fn maelstrom_gets_a_random_seed_unless_the_run_must_repeat() {
 
 /// The lines of the code block in this language under "In your CI".
 fn read_recipe(language: &str) -> Vec<&'static str> {
-    let section = include_str!("../../src/docs/results.md").after("## In your CI");
+    let section = include_str!("../../src/docs/ci.md").after("## In your CI");
     let block = section.between(&format!("```{language}\n"), "```");
     block.lines().collect()
 }
@@ -207,11 +207,11 @@ fn the_workflow_runs_the_recipe_and_saves_the_cache_before_the_test() {
 
     // `actions/cache` itself would save only after a job that has succeeded.
     let expected = [
-        "uses: actions/cache/restore@v4",
+        "uses: actions/cache/restore@v6",
         &format!("run: {}", commands[0]),
-        "uses: actions/cache/save@v4",
+        "uses: actions/cache/save@v6",
         &format!("run: {}", commands[1]),
-        "uses: actions/upload-artifact@v4",
+        "uses: actions/upload-artifact@v7",
     ];
     assert_eq!(Vec::from_iter(steps), expected);
 }
