@@ -146,17 +146,18 @@ fn a_signal_seals_a_simulated_challenge() {
     check_note_survives("-INT", args, "challenges/2/history.jsonl", args);
 }
 
-/// Writing Maelstrom's files does not look for signals, so the watchdog has to end it.
-#[test]
-fn a_signal_seals_a_run_that_is_writing_its_results() {
-    let args = "workload unique-ids --virtual --node-count 1 --rate 1000 --time-limit";
-    let (long, short) = (format!("{args} 60"), format!("{args} 1"));
-    check_note_survives("-TERM", &long, "workload-unique-ids/history.txt", &short);
-}
-
 /// What the testbed gets done before its watchdog ends it, 350 ms after a signal.
 mod run_alone {
     use super::*;
+
+    /// Writing Maelstrom's files does not look for signals, so the watchdog has to end it.
+    #[test]
+    #[ignore = "needs an idle machine: ./run.sh test-long"]
+    fn a_signal_seals_a_run_that_is_writing_its_results() {
+        let args = "workload unique-ids --virtual --node-count 1 --rate 1000 --time-limit";
+        let (long, short) = (format!("{args} 60"), format!("{args} 1"));
+        check_note_survives("-TERM", &long, "workload-unique-ids/history.txt", &short);
+    }
 
     #[test]
     #[ignore = "needs an idle machine: ./run.sh test-long"]

@@ -78,10 +78,14 @@ impl Write for GrowingFile {
 ///
 /// If that fails. The error names the file.
 pub fn write(directory: &Path, name: &str, text: &str) -> io::Result<()> {
-    let _lock = lock();
+    // Only listing the file takes the lock, so that a write that hangs cannot hold up a signal.
+    let add_to_list = |()| {
+        let _lock = lock();
+        append(directory, &encode_current(directory, name.as_ref()))
+    };
     make_way(directory, name)
         .and_then(|path| write_whole(&path, text.as_bytes()))
-        .and_then(|()| append(directory, &encode_current(directory, name.as_ref())))
+        .and_then(add_to_list)
         .map_err(|error| io::Error::new(error.kind(), format!("{name}: {error}")))
 }
 
