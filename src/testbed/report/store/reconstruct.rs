@@ -1,13 +1,13 @@
 //! Reconstructs the [`Entry`] of a run that has none: the real Maelstrom's, or an older version's.
 
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
+use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 use hubcast::json::Json;
 
-use super::entry::{Entry, Status};
+use super::entry::{Entry, Status, read_command_line};
 use super::eviction::{Kind, name_of};
 use super::listing::Listed;
 use super::{MAELSTROM_LOG, timestamp};
@@ -30,18 +30,6 @@ pub fn entry(store: &Path, run: &str, listed: Option<&Listed>) -> Entry {
         fingerprint: None,
         figures: None,
     }
-}
-
-/// The command that repeats a test, as its report in `dir` states it. Each member of a report's
-/// data has a line of its own.
-pub fn read_command_line(dir: &Path) -> Option<String> {
-    let report = BufReader::new(File::open(dir.join("report.html")).ok()?);
-    let lines = report.lines().map_while(Result::ok);
-    let mut data = lines.skip_while(|line| !line.ends_with(r#"id="data">{"#));
-
-    let line = data.find(|line| line.starts_with(r#""command":"#))?;
-    let string = line.strip_circumfix(r#""command":"#, ",")?;
-    Some(Json::parse(string.as_bytes()).ok()?.as_str()?.into())
 }
 
 /// The command that produced a run, judging by its results or else by its path.
