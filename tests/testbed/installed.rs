@@ -56,7 +56,7 @@ fn challenges_in_one_run_share_a_directory() {
 
 #[test]
 fn a_mistyped_program_leaves_no_directory_behind() {
-    let dir = empty_dir("mistyped");
+    let dir = empty_dir("mistyped-command");
     for command in [
         "test -w echo",
         "challenges 3a",

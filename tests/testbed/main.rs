@@ -1,6 +1,4 @@
 //! Tests the `testbed` binary as a user runs it.
-//!
-//! `torture/` is a test binary of its own, so that its long waits overlap with these tests.
 
 #[path = "../support/terminal.rs"]
 mod terminal;
@@ -43,6 +41,7 @@ mod store;
 mod story_verdicts;
 mod suggestions;
 mod system;
+mod torture;
 mod usage;
 mod vacuous;
 mod verdicts;

@@ -48,7 +48,7 @@ fn a_file_in_another_encoding_must_be_saved_as_utf8() {
         }
     }
 
-    let exited = trace("late", b"nodes 3\n0 say H\xe9\n");
+    let exited = trace("late-byte", b"nodes 3\n0 say H\xe9\n");
     exited.stderr.unwrapped().assert_contains("line 2 ");
 }
 

@@ -475,7 +475,7 @@ fn a_long_delta_is_abbreviated() {
 
 #[test]
 fn other_nodes_get_the_stars_story_and_its_values_can_be_traced() {
-    let dir = empty_dir("flood");
+    let dir = empty_dir("flood-trace");
     let printed = run_command(0, testbed(&dir, "trace --bin flood")).stdout;
     printed.assert_contains_all(&["value 11: n0 sent it to n2", "value 12: reached all 3"]);
     assert!(printed.lines().count() <= 22, "too long:\n{printed}");
@@ -534,7 +534,7 @@ for line in sys.stdin:
 #[ignore = "slow: ./run.sh test-long"]
 fn a_port_with_the_same_wire_format_gets_a_transcript() {
     let story = "nodes 3\n0 lose n0 n2\n0 broadcast n1 11\n";
-    if let Some(text) = narrate_python("port", include_str!("../../src/star.py"), story) {
+    if let Some(text) = narrate_python("port-trace", include_str!("../../src/star.py"), story) {
         text.assert_contains("n0 retransmits [11] at offset 0, ack 0 to n2 (");
     }
 }
@@ -657,7 +657,7 @@ fn wide_and_unbroken_text_fits_the_picture() {
         let word = character.to_string().repeat(5);
         let text = word.repeat(30) + &format!(" {word}").repeat(30);
         let story = format!("# {text}\nnodes 3\n0 say {text}\n0 broadcast n1 11\n");
-        let dir = empty_dir("wide");
+        let dir = empty_dir("wide-trace");
         let printed = run_command(0, trace_story(&dir, &story, "--bin star")).stdout;
         let report = printed.lines().find_map(|it| it.strip_prefix("report:"));
         let path = dir.join(report.unwrap().trim()).with_file_name("story.svg");

@@ -1,15 +1,11 @@
 //! The stories of `torture`, mostly with real processes on the real clock.
 
-#[path = "../../support/processes.rs"]
-mod processes;
-#[path = "../../support/text.rs"]
-mod text;
+use crate::*;
 
-use processes::*;
-use std::fs;
-use std::path::Path;
-use std::process::Command;
-use text::Text;
+/// An empty directory whose name no test of another command has.
+fn own_dir(name: &str) -> PathBuf {
+    empty_dir(&format!("torture-{name}"))
+}
 
 /// Runs the testbed in `dir`, checks its exit status, and returns stdout followed by stderr.
 fn run(status: i32, dir: &Path, args: &str) -> String {
@@ -18,14 +14,14 @@ fn run(status: i32, dir: &Path, args: &str) -> String {
 
 /// Tortures a shell script as the node for a workload.
 fn torture_script(status: i32, name: &str, workload: &str, script: &str) -> String {
-    let dir = empty_dir(name);
+    let dir = own_dir(name);
     write_script(&dir.join("node"), script);
     run(status, &dir, &format!("torture -w {workload} --bin ./node"))
 }
 
 /// Returns the command that traces a story on this program, given as its text.
 fn trace_program(name: &str, story: &str, program: &str) -> Command {
-    let dir = empty_dir(name);
+    let dir = own_dir(name);
     write_program(&dir.join("node"), program);
     trace_story(&dir, story, "--bin ./node")
 }
@@ -37,7 +33,7 @@ fn verdict(output: &str) -> String {
 
 #[test]
 fn a_node_that_never_retries_fails_with_a_replayable_story() {
-    let dir = empty_dir("flood");
+    let dir = own_dir("flood");
     let output = run(1, &dir, "torture -w broadcast --bin flood");
     verdict(&output).assert_starts_with("FAIL: in 'away' (partition), ");
     verdict(&output).assert_contains("in 8 of 8 replays. rerun: ");
@@ -62,7 +58,7 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
 
 #[test]
 fn the_star_is_the_default_and_passes() {
-    let dir = empty_dir("sound");
+    let dir = own_dir("sound");
     let output = run(0, &dir, "torture");
     output.assert_contains("\nPASS: 7 stories did not break star\n");
 }
@@ -130,7 +126,7 @@ fn timeouts_too_short_for_the_latency_are_reported_as_slow() {
 
 #[test]
 fn a_crash_fails_the_simplest_story_and_prints_quoted_commands() {
-    let dir = empty_dir("crash");
+    let dir = own_dir("crash");
     let node = shell_node("*) echo oops >&2; exit 3 ;;");
     write_script(&dir.join("my node"), &node);
     let mut command = testbed(&dir, "torture -w kafka --verbose --bin");
@@ -151,7 +147,7 @@ fn a_node_that_rejects_everything_fails() {
 
 #[test]
 fn a_node_that_cannot_start_fails_without_evicting_a_run() {
-    let dir = empty_dir("no-start");
+    let dir = own_dir("no-start");
     write_script(&dir.join("node"), "exit 1");
     run_command(0, installed(&dir, "test -w echo --virtual --time-limit 1"));
     let store = || {
@@ -176,7 +172,7 @@ fn a_node_that_never_replies_to_init_fails() {
 
 #[test]
 fn rejects_incompatible_options() {
-    let dir = empty_dir("usage");
+    let dir = own_dir("usage");
     for (args, reason) in [
         ("--bin flood", "needs -w broadcast"),
         ("-w echo --bin star", "needs -w broadcast"),
@@ -207,7 +203,7 @@ mod run_alone {
 
 /// Interrupts `torture`, and waits until its nodes are gone.
 fn interrupt_torture(name: &str) -> processes::Exited {
-    let dir = empty_dir(name);
+    let dir = own_dir(name);
     let pids = dir.join("pids");
     let node = shell_node(r#"*) sleep 100 ;;"#);
     let script = format!("echo $$ >> {}\n{node}", quote(&pids));
@@ -284,13 +280,13 @@ const COUNTS_RETRIES: &str = r#"*'"bump_ok"'*) touch "acked-$node-$client"; cont
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_dropped_reply_fails_only_a_counter_that_counts_retries() {
-    let story = include_str!("../../../src/testbed/commands/torture/stories/counter/reply.story");
+    let story = include_str!("../../src/testbed/commands/torture/stories/counter/reply.story");
     let start = |name, story, program| spawn_with_pipes(trace_program(name, story, program));
 
     let reversed = story.replace("cut n1 n2", "cut n2 n1");
     let buggy = format!("#!/bin/sh{}", shell_node(COUNTS_RETRIES));
-    let totals = include_str!("../../../src/lesson/programs/09-totals.py");
-    let seq_kv = include_str!("../../../src/lesson/programs/13-counter.py");
+    let totals = include_str!("../../src/lesson/programs/09-totals.py");
+    let seq_kv = include_str!("../../src/lesson/programs/13-counter.py");
 
     let failing = start("reply-dropped", story, &buggy);
     let passing = [
@@ -309,8 +305,8 @@ fn a_dropped_reply_fails_only_a_counter_that_counts_retries() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_counter_that_counts_equal_increments_once_fails() {
-    let program = include_str!("../../../src/lesson/programs/09-set.py");
-    let story = include_str!("../../../src/testbed/commands/torture/stories/counter/after.story");
+    let program = include_str!("../../src/lesson/programs/09-set.py");
+    let story = include_str!("../../src/testbed/commands/torture/stories/counter/after.story");
     let exited = run_command(1, trace_program("equal-increments", story, program));
     exited.printed().assert_contains("instead of 767");
 }
@@ -350,7 +346,7 @@ fn a_design_that_never_retransmits_fails_or_gets_a_warning() {
             ("pulls", "counter", 1, "instead of 55"),
         ] {
             scope.spawn(move || {
-                let dir = empty_dir(&format!("{design}-once-{workload}"));
+                let dir = own_dir(&format!("{design}-once-{workload}"));
                 write_design(&dir.join("node"), &format!("{design} once"));
                 let story = format!("src/testbed/commands/torture/stories/{workload}/deaf.story");
                 let args = format!("trace {} --bin ./node", quote(root().join(story)));
@@ -370,7 +366,7 @@ fn write_design(path: &Path, args: &str) {
 }
 
 fn play_stories_with_faults(design: &str, workload: &str) {
-    let dir = empty_dir(&format!("{design}-{workload}"));
+    let dir = own_dir(&format!("{design}-{workload}"));
     write_design(&dir.join(design), design);
 
     // Their only faults are cuts, as a unit test checks.
