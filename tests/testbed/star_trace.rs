@@ -72,13 +72,13 @@ fn a_story_without_a_restart_has_no_hello_at_any_latency() {
     for latency in [0, 100, 199, 200, 700, 1399, 1400, 2000] {
         for warm in ["", "warm"] {
             let story = format!("nodes 3\nlatency {latency}\n{warm}\n0 broadcast n1 11\n");
-            let text = narrate("plain", &story);
+            let text = narrate("plain-trace", &story);
             for words in ["hello", "incarnation", "n1a", "a reply"] {
                 text.assert_lacks(words);
             }
         }
     }
-    narrate("plain", "nodes 2\n").assert_contains("0.000 s silence after 0 messages");
+    narrate("plain-trace", "nodes 2\n").assert_contains("0.000 s silence after 0 messages");
 }
 
 #[test]
@@ -459,9 +459,9 @@ fn the_picture_tells_a_queued_message_from_a_dropped_one() {
 fn the_streams_of_a_burst_add_little_to_the_report() {
     let writes = (0..300).map(|at| format!("{at} broadcast n{} {at}\n", at % 25));
     let story = format!("nodes 25\n{}", String::from_iter(writes));
-    trace("burst", "--bin star", &story);
+    trace("burst-trace", "--bin star", &story);
 
-    let report = read_result("burst", "report.html");
+    let report = read_result("burst-trace", "report.html");
     let (_, streams) = report.split_once(r#""streams":"#).unwrap();
     assert!(3 * streams.find("</script>").unwrap() < report.len());
 }
@@ -470,7 +470,8 @@ fn the_streams_of_a_burst_add_little_to_the_report() {
 fn a_long_delta_is_abbreviated() {
     let steps = (1..=40).map(|value| format!("0 broadcast n0 {value}\n"));
     let story = format!("nodes 3\n{}", steps.collect::<String>());
-    narrate("long", &story).assert_contains("n0 sends n1 [1 2 ... 40], 40 values at offset 0,");
+    narrate("long-delta", &story)
+        .assert_contains("n0 sends n1 [1 2 ... 40], 40 values at offset 0,");
 }
 
 #[test]

@@ -144,7 +144,7 @@ fn a_missing_value_that_two_clients_sent_is_named_once() {
     let story =
         "nodes 1\nexpect all\n0 broadcast n0 8\n0 broadcast n0 8\n0 broadcast n0 9\n100 end";
     let cases = [ACCEPTS, &READS_11.replace("11", "")].concat();
-    trace("twice", story, Some(&cases)).assert(1, "n0 is missing 8 and 9");
+    trace("sent-twice", story, Some(&cases)).assert(1, "n0 is missing 8 and 9");
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn a_request_that_hangs_without_a_fault_fails_a_story() {
     let story = "nodes 1\nexpect all\n0 broadcast n0 11\n1100 broadcast n0 12\n6500 end";
     let cases = [r#"*'"message":12'*) continue ;;"#, ACCEPTS, READS_11].concat();
     let words = "FAIL: n0 did not reply within 5 s to the broadcast at 1.";
-    trace("hangs", story, Some(&cases)).assert(1, words);
+    trace("hanging-request", story, Some(&cases)).assert(1, words);
 }
 
 #[test]
@@ -347,7 +347,7 @@ fn a_forgotten_commit_fails_on_its_own_node_but_warns_on_others() {
 
 #[test]
 fn a_transcript_counts_one_node_and_one_message_in_the_singular() {
-    let alone = trace("alone", "nodes 1\n0 broadcast n0 11", None);
+    let alone = trace("one-node", "nodes 1\n0 broadcast n0 11", None);
     alone.assert(0, "n0 is the hub and has no leaves;");
 
     let story = "nodes 2\n0 broadcast n1 11\n50 end";

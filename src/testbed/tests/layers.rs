@@ -176,8 +176,8 @@ fn one_directory_of_the_testbed_imports_the_full_node() {
         "cli::help",
         // Prints up to how many nodes one hub is the default.
         "commands::scale",
-        // Tells the node's values from its digests, in any recording.
-        "explain::causes::fields::scan",
+        // Reads the node's messages, in any recording.
+        "explain::causes::known_format",
         // Reads the node's arguments.
         "run::options::full_node",
     ];

@@ -19,6 +19,7 @@
 //! | file | content |
 //! |---|---|
 //! | [`fields`] | the fields of an unknown protocol that carry items |
+//! | [`known_format`] | what is known of the full node's messages |
 //! | [`item_index`] | the messages that carry each item |
 //! | [`ending`] | a story's end state |
 //! | [`set`] | explanations for `broadcast` and `g-set` |
@@ -38,6 +39,7 @@ pub mod ending;
 mod fields;
 mod input;
 mod item_index;
+mod known_format;
 mod lane_mark;
 mod operation;
 pub mod replay;

@@ -35,7 +35,6 @@ use super::item_index::ItemIndex;
 use crate::recording::reader::{Message, Party, Recorded};
 use crate::recording::shown::Shown;
 use crate::workloads::Mark;
-pub use scan::read_known_values;
 
 /// The fraction of items in final reads that may have arrived in another encoding. Above it, no
 /// field counts as carrying items.

@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use hubcast::gossip::WAITED_IF_LATE;
 use hubcast::json::Json;
 
 use super::Focus;
+use crate::explain::causes::known_format::name_late_mark;
 use crate::recording::reader::content;
 use crate::support::words::shorten_to;
 
@@ -68,15 +68,6 @@ pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
         fields += &field;
     }
     fields
-}
-
-/// If `body` is the full node's, names its mark for late items in `text`, where it follows `label`.
-fn name_late_mark(body: &Json<'_>, text: String, label: &str) -> String {
-    let waited = body.get("waited").and_then(Json::as_count);
-    if waited != Some(WAITED_IF_LATE) || body.get("epoch").is_none() {
-        return text;
-    }
-    text.replace(&format!("{label}{WAITED_IF_LATE}"), &format!("{label}late"))
 }
 
 /// Shortens a node-supplied name, such as a message type.
