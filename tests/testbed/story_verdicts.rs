@@ -144,7 +144,7 @@ fn a_missing_value_that_two_clients_sent_is_named_once() {
     let story =
         "nodes 1\nexpect all\n0 broadcast n0 8\n0 broadcast n0 8\n0 broadcast n0 9\n100 end";
     let cases = [ACCEPTS, &READS_11.replace("11", "")].concat();
-    trace("sent-twice", story, Some(&cases)).assert(1, "n0 is missing 8 and 9");
+    trace("missing-twice", story, Some(&cases)).assert(1, "n0 is missing 8 and 9");
 }
 
 #[test]
