@@ -105,6 +105,22 @@ fn a_history_that_is_too_long_to_store_costs_no_text() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
+fn a_stale_page_does_not_change_a_restarted_servers_story() {
+    let page = &mut Page::start();
+    let session = open_session(page, "");
+    page.eval("navigation.onnavigate = event => event.preventDefault(); 0");
+
+    let session = Server::start(testbed(DIR.as_ref(), &stop(session, "")));
+    page.eval("post('story', 'nodes 3\\n0 broadcast n1 4242\\n')");
+    page.check(
+        "a new tab gets the server's own story",
+        "fetch('.').then(async response => !(await response.text()).includes('n1 4242'))",
+    );
+    close_session(page, session);
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
 fn an_open_page_follows_a_restarted_server() {
     let page = &mut Page::start();
     let port = format!("--bin {}", write_node("port.py", PORT));
