@@ -3,7 +3,7 @@
 use super::Patch;
 
 /// `./run.sh ablation` measures runs without each mechanism, and `./run.sh mutants` checks that
-/// some test fails without it. `src/docs/mechanisms.md` lists those whose effect the runs show.
+/// some test fails without it. `src/docs/mechanisms.md` lists those that matter most.
 pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "a batch departs when its newest item is due",
