@@ -25,20 +25,14 @@ pub fn all_figures() -> Vec<Figure> {
 /// "When the full node pays off".
 fn three_nodes() -> Vec<Figure> {
     let kills = "crash --virtual --nemesis kill --nemesis-kind one --time-limit 5 --volatile";
-    let challenges = "challenges 3b 3c --virtual";
     let cost = "{messages per operation}, {stable latency, maximum} ms";
-    let cost_of_3b = "{3b multi-node}, {3b multi-node#3} ms";
-    let cost_of_3c = "{3c fault-tolerant}, {3c fault-tolerant#3} ms";
     let lost = "{FAIL:} values lost";
     let kept = "{PASS:} values lost";
-    let lost_in_3c = "{3c: FAIL:} values lost";
     let rows = [
         ("healthy network", "efficient --virtual", [cost; 3]),
         ("5%", "efficient --loss 0.05 --virtual", [lost, cost, cost]),
         ("partitions", "partition --virtual", [lost, cost, cost]),
         ("two kills", kills, [lost, kept, kept]),
-        ("3b:", challenges, [cost_of_3b; 3]),
-        ("3c:", challenges, [lost_in_3c, cost_of_3c, cost_of_3c]),
     ];
 
     let mut figures = Vec::new();
