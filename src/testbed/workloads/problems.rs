@@ -300,11 +300,12 @@ impl Problems {
         Some(group.summary())
     }
 
-    /// Whether this check found a problem.
-    pub fn has_failed(&self, check: CheckId) -> bool {
+    /// Whether the check of `other` has found a problem here too, and first on the same key.
+    pub fn has_like(&self, other: &Group) -> bool {
+        let key = |group: &Group| group.place.as_ref().map(|place| place.key);
         self.groups
             .iter()
-            .any(|group| group.check.site == check.site)
+            .any(|group| group.check.site == other.check.site && key(group) == key(other))
     }
 
     /// The anomalies in the [selection](Self::select), each with its kind.

@@ -331,7 +331,7 @@ pub fn broken_rule(run: &Recorded<'_>, problems: &ProblemGroup, command: &str) -
     }
 
     let (check, place) = (problems.check, problems.place.as_ref());
-    let explanation = operation::explain(run, &operation::find(run, check)?, place)?;
+    let explanation = operation::explain(run, &operation::find(run, problems)?, place)?;
     Some(Cause {
         why: format!("{}.", problems.first()),
         kind: check.kind(),

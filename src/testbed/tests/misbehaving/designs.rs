@@ -58,6 +58,23 @@ const COMMITS: &[Case] = &[
         ],
     },
     Case {
+        behaviour: "lists every commit too high",
+        bug: Sends(&["list_committed_offsets_ok"], |reply| {
+            let mut offsets = reply.copy("offsets");
+            if let Json::Object(members) = &mut offsets {
+                for (key, offset) in members {
+                    *offset = Json::Int(7000 + key.parse::<i64>().unwrap());
+                }
+            }
+            reply.deliver_with("offsets", offsets)
+        }),
+        runs: &[maelstrom(ALL, ONE_LOG).fails_with(&[
+            "FAIL: n0 listed offset 7000 of key 0",
+            "list_committed_offsets_ok*\"0\":7000",
+            "!has no offset",
+        ])],
+    },
+    Case {
         behaviour: "keeps only its last commit",
         bug: Stateful(|| Box::new(KeepsLastCommit(Json::Null))),
         runs: &[
