@@ -32,7 +32,7 @@ fn three_nodes() -> Vec<Figure> {
         ("healthy network", "efficient --virtual", [cost; 3]),
         ("5%", "efficient --loss 0.05 --virtual", [lost, cost, cost]),
         ("partitions", "partition --virtual", [lost, cost, cost]),
-        ("two kills", kills, [lost, kept, kept]),
+        ("a kill", kills, [lost, kept, kept]),
     ];
 
     let mut figures = Vec::new();
