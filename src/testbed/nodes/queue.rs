@@ -50,6 +50,11 @@ impl<T> Queue<T> {
         self.items.values()
     }
 
+    /// The items that are due by `time`, earliest first.
+    pub fn due_by(&self, time: Instant) -> impl Iterator<Item = &T> {
+        self.items.range(..=(time, u64::MAX)).map(|(_, item)| item)
+    }
+
     /// Keeps only the items that match, given their due time.
     pub fn retain(&mut self, is_match: impl Fn(Instant, &T) -> bool) {
         self.items.retain(|(due, _), item| is_match(*due, item));

@@ -109,6 +109,12 @@ impl Engine<'_> {
         loop {
             let now = self.now();
             self.check_session_limits(now)?;
+
+            // A step is queued for the next whole millisecond. Until it has been performed, another
+            // cannot be checked: both might count on the same client.
+            if self.schedule.has_step_by(now + Duration::from_millis(1)) {
+                return Ok(());
+            }
             let Ok((step, reply)) = steps.try_recv() else {
                 return Ok(());
             };

@@ -1,11 +1,12 @@
 use std::collections::BTreeMap;
 use std::sync::mpsc;
 
+use super::interactive_steps::InteractiveStep;
 use super::*;
 use crate::commands::stories::story_options;
 use crate::nodes::program::Program;
 use crate::nodes::sans_io::{Node, SansIoHost};
-use crate::run::options::Job;
+use crate::run::options::{Concurrency, Job};
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 use crate::workloads::{Rule, Verdict};
@@ -366,4 +367,28 @@ fn a_held_request_waits_up_to_500_ms_for_the_reply_to_topology() {
         let waited = last["broadcast"] - last["topology"];
         assert_eq!(waited.as_millis(), expected_ms, "in:\n{story}");
     }
+}
+
+#[test]
+fn of_two_waiting_steps_only_one_gets_the_last_free_client() {
+    let action = || crate::story::Action::Broadcast(0, 11);
+    let write = || InteractiveStep::Step(Box::new(move |_| Ok(action())));
+    let (user, steps) = mpsc::channel();
+    let (reporter, reports) = mpsc::channel();
+    for step in [write(), write(), InteractiveStep::End] {
+        user.send((step, reporter.clone())).unwrap();
+    }
+
+    in_scratch_dir(|dir| {
+        let (story, program) = ("nodes 1".parse().unwrap(), Program::resolve("./node"));
+        let mut options = story_options(&story, &program.into(), dir).unwrap();
+        options.load.concurrency = Concurrency::EachNode(1);
+
+        let mut nodes = SansIoHost::new(1, || Box::new(ServiceUser::default()));
+        let recording = Recording::create(dir).unwrap();
+        crate::run::run_live(&options, &mut nodes, recording, &steps).unwrap_err();
+    });
+
+    let accepted = Vec::from_iter(reports.try_iter().map(|report| report.is_ok()));
+    assert_eq!(accepted, [true, false]);
 }
