@@ -1,18 +1,18 @@
 //! Drives a page in the browser: user actions, screenshots and check results.
 
+mod browser;
 mod protocol;
 
 use std::fs;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::Child;
 use std::sync::MutexGuard;
-use std::sync::mpsc::Receiver;
 
 use hubcast::json::Json;
 
 use crate::processes::{shell, testbed};
 use crate::test_size::full_or_reduced;
+use browser::Browser;
 use protocol::{quote, text};
 
 /// The output directory for reports and screenshots.
@@ -43,19 +43,21 @@ pub const NARROW: [u32; 2] = [390, 844];
 /// Projector resolutions.
 pub const SCREENS: [[u32; 2]; 2] = [LAPTOP, [1920, 1080]];
 
-/// A running browser with one open page, and the check results so far. A failed check fails the
-/// test once the page is dropped, so that the later checks still run.
+/// An open page, and the check results so far. A failed check fails the test once the page is
+/// dropped, so that the later checks still run.
 pub struct Page {
-    child: Child,
-    replies: Receiver<Vec<u8>>,
-    /// The page's `sessionId`, as a JSON member to add to each call.
+    /// `None` only while the page is being dropped.
+    browser: Option<Browser>,
+    /// The test's `browserContextId`, as JSON.
+    context: String,
+    /// The page's `sessionId`.
     session: String,
-    last_id: i64,
     /// Errors, warnings and exceptions in the page's console.
     pub problems: Vec<String>,
     checks: usize,
     failed: usize,
-    _lock: MutexGuard<'static, bool>,
+    /// Where the browser goes after the test.
+    idle_browser: MutexGuard<'static, Option<Browser>>,
 }
 
 /// Checks.

@@ -1,43 +1,20 @@
-//! Talks to the browser over two pipes (`--remote-debugging-pipe`), in NUL-terminated JSON
-//! messages. This needs no port or handshake, and if the pipe closes for any reason, the browser
-//! and all its processes exit.
-//!
-//! ```text
-//! test                                             chromium
-//!  |--- {"id":1,"method":"Runtime.evaluate",...} 0 -->|  descriptor 3
-//!  |<-- {"method":"Runtime.exceptionThrown",...} 0 ---|  descriptor 4; an event
-//!  |<-- {"id":1,"result":{...}} 0 --------------------|
-//! ```
+//! Gives each test a page in the shared browser, and evaluates expressions in it.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{BufRead, BufReader, Write};
-use std::path::Path;
-use std::process::{Command, Stdio};
-use std::sync::{Mutex, PoisonError, mpsc};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::sync::{Mutex, Once, PoisonError};
+use std::{fs, thread};
 
 use hubcast::json::Json;
 
+use super::browser::Browser;
 use super::{DIR, Page};
 
-/// Starts the first browser it finds, with the two pipes as descriptors 3 and 4.
-const START_SCRIPT: &str = r#"
-browser=${CHROMIUM:-$(command -v chromium || command -v chromium-browser ||
-    command -v google-chrome || command -v google-chrome-stable || command -v chrome)}
-: "${browser:?"needs a Chromium browser (Debian's package chromium) on the PATH or in CHROMIUM"}"
-exec "$browser" "$@" 3<&0 4>&1 </dev/null >/dev/null"#;
-
-/// The sandbox is off because it works neither in containers nor as root, and the page is our own.
-/// Nothing may contact a server.
-const ARGUMENTS: &str = "--headless --no-sandbox --disable-gpu --disable-quic --no-first-run \
-    --disable-background-networking --disable-component-update --disable-sync \
-    --hide-scrollbars --remote-debugging-pipe";
-
-/// How long the browser may take to start or to reply. On a busy machine, 140 presentation steps
-/// take over half a minute.
-const TIMEOUT: Duration = Duration::from_secs(180);
+/// The browser that the last test has left for the next, because starting one costs more CPU time
+/// than many a test.
+///
+/// A test holds the lock until it ends. Tests cannot overlap, because they write files of the same
+/// names into [`DIR`], and take the busiest renderer's CPU time for their own.
+static IDLE_BROWSER: Mutex<Option<Browser>> = Mutex::new(None);
 
 /// JavaScript helpers available to every expression. `drawn` waits two frames, so that a change has
 /// certainly been drawn. `watch` measures frame rate and speed over at least two seconds. Like the
@@ -75,83 +52,67 @@ const watch = async () => {
   window.seen = {count, frames: count * 1000 / (last - start), speed: (hubcast.time - time) / 1000 / played};
 };";
 
-/// The protocol: <https://chromedevtools.github.io/devtools-protocol/>.
 impl Page {
-    /// Starts the browser, once the previous test has ended.
+    /// Opens an empty page, once the previous test has ended. It has a browser context of its own,
+    /// so it shares no storage, cache or renderer with other tests.
     pub fn start() -> Page {
-        /// Allows one browser at a time, and tracks whether the screenshots have been cleared.
-        static BROWSER: Mutex<bool> = Mutex::new(false);
-        let mut is_cleared = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
-        if !std::mem::replace(&mut *is_cleared, true) {
+        static CLEAR_DIR: Once = Once::new();
+        CLEAR_DIR.call_once_force(|_| {
             let _ = fs::remove_dir_all(DIR);
             fs::create_dir_all(DIR).unwrap();
-        }
-        let log = File::create(Path::new(DIR).join("chromium.log")).unwrap();
-        let mut child = Command::new("sh")
-            .args(["-c", START_SCRIPT, "test-page"])
-            .args(ARGUMENTS.split_whitespace())
-            .arg(format!("--user-data-dir={DIR}/profile"))
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(log)
-            .spawn()
-            .unwrap();
-        let pipe = child.stdout.take().unwrap();
-        let (sender, replies) = mpsc::channel();
-        thread::spawn(move || {
-            BufReader::new(pipe)
-                .split(0)
-                .map_while(Result::ok)
-                .try_for_each(|message| sender.send(message))
         });
+
+        let mut idle_browser = IDLE_BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
         let mut page = Page {
-            child,
-            replies,
+            browser: Some(idle_browser.take().unwrap_or_else(Browser::start)),
+            context: String::new(),
             session: String::new(),
-            last_id: 0,
             problems: Vec::new(),
             checks: 0,
             failed: 0,
-            _lock: is_cleared,
+            idle_browser,
         };
-        let target = page.call("Target.createTarget", r#"{"url":"about:blank"}"#);
-        let target = quote(text(&target, "targetId"));
-        let params = format!(r#"{{"targetId":{target},"flatten":true}}"#);
-        let attached = page.call("Target.attachToTarget", &params);
-        page.session = format!(r#","sessionId":{}"#, quote(text(&attached, "sessionId")));
-        page.call("Runtime.enable", "{}");
-        page.call("Log.enable", "{}");
+
+        let context = page.call_browser("Target.createBrowserContext", "{}");
+        page.context = quote(text(&context, "browserContextId"));
+        page.open_tab();
         page
     }
 
-    /// Calls a method and waits for its result. `params` is JSON.
+    /// Opens an empty tab, to which the later calls go.
+    fn open_tab(&mut self) {
+        let context = &self.context;
+        let params = format!(r#"{{"url":"about:blank","browserContextId":{context}}}"#);
+        let target = self.call_browser("Target.createTarget", &params);
+
+        let target = quote(text(&target, "targetId"));
+        let params = format!(r#"{{"targetId":{target},"flatten":true}}"#);
+        let attached = self.call_browser("Target.attachToTarget", &params);
+        self.session = text(&attached, "sessionId").to_owned();
+
+        self.call("Runtime.enable", "{}");
+        self.call("Log.enable", "{}");
+    }
+
+    /// Calls a method of the page, and waits for its result. `params` is JSON.
     pub fn call(&mut self, method: &str, params: &str) -> Json<'static> {
-        self.last_id += 1;
-        let (id, session) = (self.last_id, &self.session);
-        let request = format!(r#"{{"id":{id},"method":"{method}","params":{params}{session}}}"#);
-        let pipe = self.child.stdin.as_mut().unwrap();
-        // If the browser has exited, no reply comes, and the panic below shows its log.
-        let _ = pipe.write_all(format!("{request}\0").as_bytes());
-        let started = Instant::now();
-        loop {
-            let remaining = TIMEOUT.saturating_sub(started.elapsed());
-            let message = self
-                .replies
-                .recv_timeout(remaining)
-                .unwrap_or_else(|error| {
-                    let log = fs::read_to_string(format!("{DIR}/chromium.log"));
-                    let console = self.problems.join("; ");
-                    panic!(
-                        "the browser did not reply to {method}: {error}\n{console}\nlog: {log:?}"
-                    )
-                });
-            let json = Json::parse(&message).unwrap();
-            if json.get("id").and_then(Json::as_int) == Some(id) {
-                let result = json.get("result").map(Json::to_static);
-                return result.unwrap_or_else(|| panic!("expected a result for {request}: {json}"));
+        let session = self.session.clone();
+        self.call_in(Some(&session), method, params)
+    }
+
+    fn call_browser(&mut self, method: &str, params: &str) -> Json<'static> {
+        self.call_in(None, method, params)
+    }
+
+    fn call_in(&mut self, session: Option<&str>, method: &str, params: &str) -> Json<'static> {
+        let browser = self.browser.as_mut().unwrap();
+        let result = browser.call(session, method, params, |event| {
+            if event.get("sessionId").and_then(Json::as_str) == Some(&self.session) {
+                self.problems.extend(find_problem(event));
             }
-            self.problems.extend(find_problem(&json));
-        }
+        });
+
+        result.unwrap_or_else(|error| panic!("{error}\n{}", self.problems.join("; ")))
     }
 
     /// Evaluates an expression in the page, awaiting it if it is a promise.
@@ -170,10 +131,7 @@ impl Page {
 
     /// Each renderer process's CPU time in seconds, by process ID.
     pub fn cpu_times(&mut self) -> BTreeMap<i64, f64> {
-        // This call goes to the browser, not to the page.
-        let session = std::mem::take(&mut self.session);
-        let reply = self.call("SystemInfo.getProcessInfo", "{}");
-        self.session = session;
+        let reply = self.call_browser("SystemInfo.getProcessInfo", "{}");
         let processes = reply.get("processInfo").and_then(Json::as_array).unwrap();
         let cpu_time = |process: &Json<'_>| {
             let [id, time] = ["id", "cpuTime"].map(|name| process.get(name).unwrap().to_string());
@@ -201,16 +159,17 @@ impl Page {
 
 impl Drop for Page {
     fn drop(&mut self) {
-        // The browser exits when its input closes, which closes its output. If not, kill it.
-        drop(self.child.stdin.take());
-        while self.replies.recv_timeout(TIMEOUT).is_ok() {}
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-        let _ = fs::remove_dir_all(Path::new(DIR).join("profile"));
-
-        if !thread::panicking() {
-            self.finish();
+        // After a panic, the browser may have hung or crashed, so the next test starts another.
+        let mut browser = self.browser.take().unwrap();
+        if thread::panicking() {
+            return;
         }
+
+        let params = format!(r#"{{"browserContextId":{}}}"#, self.context);
+        let closed = browser.call(None, "Target.disposeBrowserContext", &params, |_| {});
+        *self.idle_browser = closed.is_ok().then_some(browser);
+
+        self.finish();
     }
 }
 
