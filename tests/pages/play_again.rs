@@ -5,24 +5,24 @@ use crate::play::{close_session, open_session, reload, write_node};
 use crate::play_processes::PORT;
 use crate::processes::{Server, testbed};
 
-/// Leaves the playground, as closing its tab does.
+/// Leaves the playground, as closing its tab does, and waits until it has handled `pagehide`.
+///
+/// The browser may run that handler after the next page has loaded, or even the one after that. So
+/// this goes to an empty page of the same origin, which can see the mark of a later handler.
 fn leave(page: &mut Page) {
-    page.navigate("about:blank");
-    page.eval("until(() => location.href === 'about:blank')");
+    let empty_page = page.eval(
+        "addEventListener('pagehide', () => localStorage.hasLeft = true);
+         URL.createObjectURL(new Blob([], {type: 'text/html'}))",
+    );
+    page.navigate(empty_page.as_str().unwrap());
+    page.eval("until(() => localStorage.hasLeft).then(() => delete localStorage.hasLeft)");
 }
 
-/// Opens the playground without the session storage of any earlier tab.
+/// Opens the playground after [`leave`], without the session storage of the earlier tab.
 fn open_as_new_tab(page: &mut Page, server: &Server) {
-    let source = r#"{"source":"try { sessionStorage.clear() } catch {}"}"#;
-    page.call("Page.enable", "{}");
-    let script = page.call("Page.addScriptToEvaluateOnNewDocument", source);
-
+    page.eval("sessionStorage.clear()");
     page.navigate(&format!("http://{}/", server.address));
     page.eval("until(() => $('node-0'))");
-    page.call(
-        "Page.removeScriptToEvaluateOnNewDocument",
-        &script.to_string(),
-    );
 }
 
 /// Stops the server, and returns a command line that starts another on its port.
@@ -61,6 +61,36 @@ fn a_story_survives_closing_its_tab() {
         );
         close_session(page, session);
     }
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn a_story_survives_a_tab_that_closes_while_it_loads() {
+    let page = &mut Page::start();
+    let session = open_session(page, "");
+    page.eval("giveValue(1).then(() => editor.value += '# typed')");
+    leave(page);
+
+    // The next tab never gets a reply from the server.
+    let source = r#"{"source":"fetch = () => new Promise(() => window.hasAsked = true)"}"#;
+    page.call("Page.enable", "{}");
+    let script = page.call("Page.addScriptToEvaluateOnNewDocument", source);
+    page.eval("sessionStorage.clear()");
+    page.navigate(&format!("http://{}/", session.address));
+    page.eval("until(() => window.hasAsked)");
+    page.call(
+        "Page.removeScriptToEvaluateOnNewDocument",
+        &script.to_string(),
+    );
+    leave(page);
+
+    open_as_new_tab(page, &session);
+    page.check(
+        "the story is back, with what was typed",
+        "/n1 11.*# typed/s.test(editor.value) || editor.value",
+    );
+    page.check("no other tab would get it too", "!readClosedTabs().length");
+    close_session(page, session);
 }
 
 #[test]

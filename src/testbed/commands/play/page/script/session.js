@@ -71,13 +71,9 @@ const closeSession = () => {
 };
 
 /** @type {() => Session | undefined} The tab's own session, or else that of the last closed tab. */
-const takeSession = () => {
-  const [own, closed] = [readStorage('sessionStorage'), readClosedTabs()];
-  const session = own ?? closed.at(-1);
-  writeStorage(
-    'localStorage',
-    closed.filter(each => each.page !== session?.page),
-  );
+const findSession = () => {
+  const own = readStorage('sessionStorage');
+  const session = own ?? readClosedTabs().at(-1);
   if (own || !session || session.server === DATA.server) return session;
 
   // A new `play` opens with the story that it was given, and offers the old one under Undo.
@@ -85,15 +81,24 @@ const takeSession = () => {
   return {...session, initial: undefined, typed: null, typedTexts};
 };
 
+/** @type {(session: Session) => void} Keeps later tabs from resuming this session too. */
+const claimSession = ({page}) => {
+  const others = readClosedTabs().filter(each => each.page !== page);
+  writeStorage('localStorage', others);
+};
+
 /** Runs the tab's story, unless the server has a new one, or processes that run one already. */
 const resumeSession = async () => {
-  const saved = takeSession();
+  const saved = findSession();
   const isSameStart = saved?.initial === DATA.initial;
   if (!DATA.isLive) {
     const isResumed = saved && isSameStart && (await submit(saved.text));
     if (!isResumed) await submit(story.text);
   }
   playFromStart();
+
+  // A tab that closes before this point stores nothing, so the session had to stay where it was.
+  if (saved) claimSession(saved);
   document.onvisibilitychange = saveSession;
   window.onpagehide = closeSession;
   if (!saved?.typedTexts) return;
