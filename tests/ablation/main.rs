@@ -3,6 +3,8 @@
 //! ablation slot` those with "slot" in their names. All of them take about half an hour.
 
 mod metrics;
+#[path = "../support/patch.rs"]
+mod patch;
 #[path = "../support/patched/mod.rs"]
 mod patched;
 mod runs;

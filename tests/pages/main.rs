@@ -18,6 +18,8 @@ mod malformed;
 mod mechanisms;
 mod outages;
 mod page;
+#[path = "../support/patch.rs"]
+mod patch;
 mod picking;
 mod play;
 mod play_again;
@@ -36,7 +38,7 @@ mod replay;
 mod run_list;
 mod server;
 mod star;
-#[path = "../support/star_edit.rs"]
+#[path = "../support/star_edit/mod.rs"]
 mod star_edit;
 mod statements;
 mod story;

@@ -2,6 +2,7 @@
 
 use crate::page::{Page, WIDE};
 use crate::play::{close_session, open_session};
+use crate::star_edit::ABORTS_ON_12_TO_15;
 use crate::streams::edit_star;
 
 /// Stories for `flood`, which never retransmits, and the headline at the end of each.
@@ -118,16 +119,6 @@ fn play_shows_why_the_server_rejects_a_request() {
     close_session(page, session);
 }
 
-/// Bugs for the star's main loop. Each strikes once the hub has a certain value.
-const BUGS: &str = r#"
-    let values = message::list(&star.values).to_string();
-    let has = |value| star.id == "n0" && values.contains(value);
-    assert!(!has("12"), "<b>twelve");
-    if has("13") { continue; }
-    if has("14") { println!("fourteen"); }
-    if has("15") { return Ok(()); }
-"#;
-
 /// Checks that after `action`, the last message brought `value`, and the run ends with `error`.
 fn check_abort(page: &mut Page, action: &str, value: u32, error: &str) {
     page.eval(&format!("{action}.then(() => goTo(run.end)).then(drawn)"));
@@ -146,8 +137,7 @@ fn check_abort(page: &mut Page, action: &str, value: u32, error: &str) {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn play_shows_what_led_up_to_an_abort() {
     let page = &mut Page::start();
-    let end_turn = "star.end_turn(";
-    let star = edit_star("aborting", &[(end_turn, &format!("{BUGS}{end_turn}"))]);
+    let star = edit_star("aborting", &[ABORTS_ON_12_TO_15]);
     let session = open_session(page, &format!("--bin {star}"));
     let submit = |value| format!(r"submit('nodes 2\n0 broadcast n1 {value}\n')");
     for (value, error) in [(13, "never sleeps"), (14, "fourteen"), (15, "n0 died")] {

@@ -3,38 +3,14 @@
 use std::fs;
 
 use crate::page::{DIR, Page};
+use crate::patch::Patch;
 use crate::play::write_story;
 use crate::processes::quote;
 use crate::random::Random;
+use crate::star_edit::{self, *};
 use crate::test_size::full_or_reduced;
 
 pub const TOUR: &str = include_str!("../../src/lesson/stories/tour.story");
-
-/// The last line of a turn.
-const END_OF_TURN: &str = "star.postpone_retransmissions(now.elapsed());";
-
-/// The start of a method of `Link`.
-const METHOD: &str = "pub fn owes_ack(";
-
-/// Has every link log itself.
-const LOG_LINKS: &str = "for it in &star.neighbours { it.link.log(now, &star, &it.id); }";
-
-/// Logs a link as JSON, with the time for which each of its timers has run and the time until the
-/// tick deadline, in microseconds.
-const LOG_METHOD: &str = r#"
-pub fn log(&self, now: Instant, star: &super::Star, peer: &str) {
-    let wait = |timer: Option<Instant>, limit: Duration| {
-        timer.map_or("null".into(), |at| (now + limit - at).as_micros().to_string())
-    };
-    eprintln!(
-        "[{}, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}]",
-        std::time::UNIX_EPOCH.elapsed().unwrap().as_micros(),
-        &star.id[1..], &peer[1..],
-        self.acked, self.sent, self.received, message::list(&self.unacked),
-        star.poll_timeout().map_or("null".into(), |at| (at - now).as_micros().to_string()),
-        wait(self.flush_at, BATCH_TIME), wait(self.retransmit_at, RETRANSMIT_AFTER), wait(self.ack_at, ACK_DELAY),
-    );
-}"#;
 
 /// Lists the differences between the `logs` and the page. Of a node's turns at one instant, the page
 /// shows the last, unless a kill at that instant has erased it.
@@ -74,10 +50,10 @@ nonEmpty([...turns.values()]).flatMap(([clock, node, peer, acked, sent, received
   return shown === logged ? [] : [`n${node} to n${peer} at ${t} ms: shows ${shown}, logs ${logged}`];
 }).slice(0, 3)";
 
-/// Writes a copy of the star with these replacements, and returns its quoted path.
-pub fn edit_star(name: &str, edits: &[(&str, &str)]) -> String {
+/// Writes a copy of the star with these edits, and returns its quoted path.
+pub fn edit_star(name: &str, edits: &[Patch]) -> String {
     let dir = format!("{DIR}/{name}");
-    crate::star_edit::copy(dir.as_ref(), edits);
+    star_edit::copy(dir.as_ref(), edits);
     quote(format!("{dir}/star.rs"))
 }
 
@@ -120,9 +96,7 @@ fn draw_story(seed: u64, nodes: usize) -> String {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_streams_match_the_stars_links_after_every_turn() {
     let page = &mut Page::start();
-    let method = format!("{LOG_METHOD}\n{METHOD}");
-    let call = format!("{END_OF_TURN}{LOG_LINKS}");
-    let star = edit_star("links", &[(METHOD, &method), (END_OF_TURN, &call)]);
+    let star = edit_star("links", &[LOG_METHOD, LOGS_LINKS]);
 
     let random = (0..full_or_reduced(100, 8)).map(|seed| {
         let nodes = 2 + seed as usize % 4;
@@ -142,14 +116,13 @@ fn the_streams_match_the_stars_links_after_every_turn() {
 fn the_streams_end_at_the_first_delta_that_contradicts_them() {
     let page = &mut Page::start();
     let story = "nodes 3\n100 broadcast n1 11\n2000 broadcast n1 12\n2500 end\n";
-    for (from, to, end) in [
-        ("offset: self.acked", "offset: 0", 2000),
-        ("ack: self.received", "ack: 0", 1200),
-        ("neighbour.id != sender", "!sender.is_empty()", 390),
-    ] {
-        open_story(page, "edited", story, &edit_star("edited", &[(from, to)]));
+    for (edit, end) in [(OFFSET_0, 2000), (NEVER_ACKS, 1200), (ECHOES_VALUES, 390)] {
+        open_story(page, "edited", story, &edit_star("edited", &[edit]));
         page.check(
-            &format!("with {to}, a reason replaces the streams at {end} ms"),
+            &format!(
+                "with {}, a reason replaces the streams at {end} ms",
+                edit.name
+            ),
             &format!(
                 "const shown = [{end} - 1, {end}].map(at => {{
                    goTo(at); drawAll();
@@ -160,7 +133,7 @@ fn the_streams_end_at_the_first_delta_that_contradicts_them() {
         );
     }
 
-    let star = edit_star("edited", &[(r#"("offset", &"#, r#"("first", &"#)]);
+    let star = edit_star("edited", &[RENAMES_OFFSET]);
     open_story(page, "edited", story, &star);
     page.check(
         "a message that is no delta is quoted",
@@ -195,9 +168,6 @@ fn only_a_story_with_a_restart_speaks_of_lives_and_hellos() {
     );
 }
 
-/// The line of `star.rs` that picks a node's neighbours.
-const NEIGHBOURS: &str = "let neighbours = if is_hub { leaves } else { &nodes[..1] };";
-
 /// Finds the links that are drawn, and those of the menu whose streams end up acknowledged.
 const LINKS: &str = r"goTo(run.end); drawAll();
 const lines = all('.link:not(.absent)').map(each => each.id.slice(5)).sort();
@@ -212,18 +182,11 @@ const acked = [...linkMenu.options].slice(1).flatMap(option => {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn a_changed_tree_is_drawn_with_the_links_that_it_uses() {
     let page = &mut Page::start();
-    for (name, nodes, is_link, links) in [
-        ("two-hubs", 4, "low < 2", "0-1,0-2,0-3,1-2,1-3"),
-        ("deep", 6, "low == (high - 1) / 2", "0-1,0-2,1-3,1-4,2-5"),
+    let star = edit_star("trees", &[OTHER_TREES]);
+    for (name, nodes, links) in [
+        ("two-hubs", 4, "0-1,0-2,0-3,1-2,1-3"),
+        ("deep", 6, "0-1,0-2,1-3,1-4,2-5"),
     ] {
-        let neighbours = format!(
-            "let me = nodes.iter().position(|node| *node == id).unwrap();
-             let is_link = |low: usize, high: usize| low < high && {is_link};
-             let others = (0..=leaves.len()).filter(|it| is_link(me.min(*it), me.max(*it)));
-             let neighbours = others.map(|it| nodes[it]);"
-        );
-        let star = edit_star(name, &[(NEIGHBOURS, &neighbours)]);
-
         let story = format!("nodes {nodes}\n0 broadcast n2 11\n0 broadcast n3 12\n");
         open_story(page, name, &story, &star);
         page.check(
@@ -279,7 +242,7 @@ fn a_port_keeps_its_streams_when_a_delivery_crosses_a_send() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_ring_of_an_edited_star_runs_down_to_its_own_deadline() {
     let page = &mut Page::start();
-    let star = edit_star("patient", &[("from_millis(190)", "from_millis(400)")]);
+    let star = edit_star("patient", &[BATCH_400_MS]);
     open_story(page, "patient", "nodes 2\n0 broadcast n0 11\n", &star);
     page.check(
         "a quarter is left after 300 ms",

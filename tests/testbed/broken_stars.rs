@@ -1,39 +1,35 @@
 //! Edits of the star. Every way to break retransmit-until-ack has a command that shows it.
 
+use crate::star_edit::*;
 use crate::test_size::full_or_reduced;
 use crate::*;
-
-/// The line of `transmit` that sets the retransmission timer.
-pub const TIMER: &str = "self.retransmit_at = (count > 0).then_some(now + RETRANSMIT_AFTER);";
-
-pub const NO_TIMER: &str = "self.retransmit_at = None;";
-
-/// The line of `handle_ack` that accepts a new ack.
-const ACKED: &str = "self.acked = ack;";
 
 pub const STEPPER: &str = "-o star-stepper src/testbed/nodes/built_in/stepper.rs";
 pub const PROCESS: &str = "-o star src/star.rs";
 
-/// Copies the source, replaces the first text with the second in the star, and compiles a `program`: the
-/// [`STEPPER`] or the [`PROCESS`]. Returns the directory.
-pub fn compile_edit(name: &str, edit: (&str, &str), program: &str) -> PathBuf {
+/// Optimising doubles the time to compile, which only many long runs make up for.
+const OPTIMISED_STEPPER: &str =
+    "-Copt-level=1 -o star-stepper src/testbed/nodes/built_in/stepper.rs";
+
+/// Copies the source, edits the star, and compiles a `program`: the [`STEPPER`] or the [`PROCESS`].
+/// Returns the directory.
+pub fn compile_edit(name: &str, edit: Patch, program: &str) -> PathBuf {
     compile_edits(name, &[edit], program)
 }
 
 /// The same with several edits.
-pub fn compile_edits(name: &str, edits: &[(&str, &str)], program: &str) -> PathBuf {
+pub fn compile_edits(name: &str, edits: &[Patch], program: &str) -> PathBuf {
     let dir = empty_dir(&format!("broken-star-{name}"));
     let mut copy = Command::new("cp");
     run_command(0, copy.arg("-R").arg(root().join("src")).arg(&dir));
-    for (right, wrong) in edits {
-        star_edit::replace(&dir.join("src"), right, wrong);
-    }
+    star_edit::apply(&dir.join("src"), edits);
 
     let mut rustc = Command::new("rustc");
     rustc.args([
         "--edition",
         "2024",
-        "-Copt-level=1",
+        // A bug must show in what the star sends, and not trip its assertions first.
+        "-Cdebug-assertions=off",
         "-Cdebuginfo=line-tables-only",
     ]);
     run_command(0, rustc.args(program.split(' ')).current_dir(&dir));
@@ -42,14 +38,14 @@ pub fn compile_edits(name: &str, edits: &[(&str, &str)], program: &str) -> PathB
 
 /// Traces the built-in story with an edited star, and checks the exit status.
 #[track_caller]
-pub fn trace_edit(status: i32, name: &str, edit: (&str, &str)) -> Exited {
+pub fn trace_edit(status: i32, name: &str, edit: Patch) -> Exited {
     let dir = compile_edit(name, edit, STEPPER);
     run_command(status, testbed_beside(&dir, "trace --bin star"))
 }
 
 /// Runs `partition` with an edited star on each seed. Checks the exit status and the screen.
-fn check_partition(name: &str, edit: (&str, &str), status: i32, expected: &str) {
-    let dir = compile_edit(name, edit, STEPPER);
+fn check_partition(name: &str, edit: Patch, status: i32, expected: &str) {
+    let dir = compile_edit(name, edit, OPTIMISED_STEPPER);
     for seed in full_or_reduced(1..=20, 1..=2) {
         let args = format!("partition --virtual --bin star --seed {seed}");
         let stdout = run_command(status, testbed_beside(&dir, &args)).stdout;
@@ -57,12 +53,12 @@ fn check_partition(name: &str, edit: (&str, &str), status: i32, expected: &str) 
     }
 }
 
-fn assert_partition_fails(name: &str, edit: (&str, &str)) {
+fn assert_partition_fails(name: &str, edit: Patch) {
     check_partition(name, edit, 1, " acknowledged values were lost");
 }
 
 /// For bugs that a steady load can hide, because later deltas and acks carry the value.
-fn assert_torture_fails(name: &str, edit: (&str, &str)) {
+fn assert_torture_fails(name: &str, edit: Patch) {
     let dir = compile_edit(name, edit, PROCESS);
     let stdout = run_command(1, testbed(&dir, "torture -w broadcast --bin ./star")).stdout;
     stdout.assert_contains_all(&["\nFAIL: in '", " missing "]);
@@ -71,15 +67,14 @@ fn assert_torture_fails(name: &str, edit: (&str, &str)) {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_without_deadlines() {
-    let edit = ("(Neighbour::deadline)", "(|_| None)");
     let reason = "until the final reads, and only then sent it";
-    check_partition("no-deadlines", edit, 1, reason);
+    check_partition("no-deadlines", NO_DEADLINES, 1, reason);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn challenge_3c_fails_a_star_without_a_timer() {
-    let dir = compile_edit("challenge", (TIMER, NO_TIMER), STEPPER);
+    let dir = compile_edit("challenge", NEVER_RETRANSMITS, STEPPER);
     let command = testbed_beside(&dir, "challenges 3c --virtual --bin star");
     run_command(1, command);
 }
@@ -87,8 +82,7 @@ fn challenge_3c_fails_a_star_without_a_timer() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn the_trace_of_a_low_ack_has_only_waits_that_happened() {
-    let edit = ("ack: self.received", "ack: self.received.saturating_sub(1)");
-    let stdout = trace_edit(0, "low-ack", edit).stdout;
+    let stdout = trace_edit(0, "low-ack", ACKS_ONE_TOO_FEW).stdout;
 
     let waits = Vec::from_iter(stdout.split("after waiting ").skip(1));
     assert!(waits.len() > 2, "expected several lone acks in:\n{stdout}");
@@ -98,20 +92,17 @@ fn the_trace_of_a_low_ack_has_only_waits_that_happened() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_that_retransmits_once() {
-    let is_timeout = "self.retransmit_at.is_some_and(|time| time <= now)";
-    let wrong = TIMER.replace("count > 0", &format!("count > 0 && !{is_timeout}"));
-    assert_partition_fails("once", (TIMER, &wrong));
+    assert_partition_fails("once", RETRANSMITS_ONCE);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_fails_a_star_that_forgets_what_it_sent() {
-    let forget = "self.unacked.drain(..count); self.acked += count;";
-    assert_partition_fails("forgets", (TIMER, &format!("{TIMER} {forget}")));
+    assert_partition_fails("forgets", FORGETS_WHAT_IT_SENT);
 }
 
 /// Plays torture's story `deaf` in virtual time, in which n1 must end up `missing` these values.
-fn assert_deaf_fails(name: &str, edit: (&str, &str), missing: &str) {
+fn assert_deaf_fails(name: &str, edit: Patch, missing: &str) {
     let dir = compile_edit(name, edit, STEPPER);
 
     let story = quote(root().join("src/testbed/commands/torture/stories/broadcast/deaf.story"));
@@ -123,43 +114,41 @@ fn assert_deaf_fails(name: &str, edit: (&str, &str), missing: &str) {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_story_of_torture_fails_a_star_that_counts_duplicates() {
-    let right = "self.received = self.received.max(offset + values.len());";
-    let wrong = "self.received += values.len();";
-    assert_deaf_fails("duplicates", (right, wrong), "16, 17 and 18");
+    assert_deaf_fails("duplicates", COUNTS_DUPLICATES, "16, 17 and 18");
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_story_of_torture_fails_a_hub_whose_timer_any_ack_stops() {
-    let wrong = format!("{ACKED} if self.always_batches {{ {NO_TIMER} }}");
-    assert_deaf_fails("hub-any-ack", (ACKED, &wrong), "16, 17, 18, 19 and 20");
+    assert_deaf_fails(
+        "hub-any-ack",
+        ANY_ACK_STOPS_HUBS_TIMER,
+        "16, 17, 18, 19 and 20",
+    );
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_whose_timer_any_ack_stops() {
-    assert_torture_fails("any-ack", (ACKED, &format!("{ACKED} {NO_TIMER}")));
+    assert_torture_fails("any-ack", ANY_ACK_STOPS_TIMER);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_in_which_only_the_hub_retransmits() {
-    let wrong = TIMER.replace("count > 0", "count > 0 && self.always_batches");
-    assert_torture_fails("only-hub", (TIMER, &wrong));
+    assert_torture_fails("only-hub", ONLY_HUB_RETRANSMITS);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn torture_fails_a_star_in_which_only_leaves_retransmit() {
-    let wrong = TIMER.replace("count > 0", "count > 0 && !self.always_batches");
-    assert_torture_fails("only-leaves", (TIMER, &wrong));
+    assert_torture_fails("only-leaves", ONLY_LEAVES_RETRANSMIT);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_that_never_acks_passes_with_a_warning() {
-    let edit = ("ack: self.received", "ack: 0");
-    check_partition("no-ack", edit, 0, "was still retransmitting to");
+    check_partition("no-ack", NEVER_ACKS, 0, "was still retransmitting to");
 }
 
 #[test]
@@ -169,63 +158,35 @@ fn the_story_for_ports_passes_in_silence_only_without_their_bugs() {
     let args = format!("trace {story} --bin star");
     run(0, "port", &args).stdout.assert_contains("silence");
 
-    // As in Python, going backwards does not crash.
-    let takes_stale_acks = (
-        "if ack <= self.acked",
-        "self.acked = self.acked.min(ack); if ack <= self.acked",
-    );
-    let sends_only_new_values = (
-        "self.sent = self.acked + count;",
-        "let mut delta = delta;
-        if self.retransmit_at.is_some_and(|at| now < at) {
-            delta.values.drain(..self.sent - self.acked);
-            delta.offset = self.sent;
-        }
-        self.sent = self.acked + count;",
-    );
-    let ignores_duplicates = (
-        "!values.is_empty()",
-        "offset + values.len() > self.received",
-    );
-    let trace = |status: i32, edit: (&str, &str)| {
+    let trace = |status: i32, edit: Patch| {
         let dir = compile_edit("port", edit, STEPPER);
         run_command(status, testbed_beside(&dir, &args)).stdout
     };
-    trace(1, (TIMER, NO_TIMER)).assert_contains(" missing ");
-    trace(1, takes_stale_acks).assert_contains("n1 is missing 13");
-    trace(1, sends_only_new_values)
+    trace(1, NEVER_RETRANSMITS).assert_contains(" missing ");
+    trace(1, TAKES_STALE_ACKS).assert_contains("n1 is missing 13");
+    trace(1, SENDS_ONLY_NEW_VALUES)
         .unwrapped()
         .assert_contains_all(&[
             "n0, n2 and n3 are missing 15",
             "n0 sent n2 [11] at offset 1, ack 0, where the star would send [12,11] at offset 0",
         ]);
-    trace(1, ignores_duplicates).assert_contains("FAIL: the nodes never fell silent");
+    trace(1, NEVER_ACKS_DUPLICATE).assert_contains("FAIL: the nodes never fell silent");
 
     // A timer that stops too soon: at a full, a repeated or a stale ack.
-    let old_news = "if ack <= self.acked";
     for stop in [
-        "if ack > self.acked && ack == self.sent { self.flush_at = None; }",
-        "if ack == self.acked { self.retransmit_at = None; }",
-        "if ack < self.acked { self.retransmit_at = None; }",
+        FULL_ACK_STOPS_BATCH,
+        REPEATED_ACK_STOPS_TIMER,
+        STALE_ACK_STOPS_TIMER,
     ] {
-        trace(1, (old_news, &format!("{stop} {old_news}"))).assert_contains("n2 is missing 19");
+        trace(1, stop).assert_contains("n2 is missing 19");
     }
-    let take = "let count = self.count_for_delta();";
-    let acks_without_values = format!(
-        "if [self.flush_at, self.retransmit_at].into_iter().flatten().all(|at| now < at) {{
-            let (offset, ack) = (self.acked, self.received);
-            (self.flush_at, self.retransmit_at, self.ack_at) = (None, None, None);
-            return Some(Delta {{ offset, values: Vec::new(), ack }});
-        }}
-        {take}"
-    );
-    trace(1, (take, &acks_without_values)).assert_contains("n1 is missing 18");
+    trace(1, LONE_ACK_STOPS_TIMERS).assert_contains("n1 is missing 18");
 
-    let unless_ack_is_due = TIMER.replace("count > 0", "count > 0 && self.ack_at != Some(now)");
-    trace(1, (TIMER, &unless_ack_is_due)).assert_contains("n3 is missing 19");
+    let dir = compile_edit("port", NO_TIMER_IF_ACK_IS_DUE, STEPPER);
+    let punctual = run_command(1, testbed_beside(&dir, &args));
+    punctual.stdout.assert_contains("n3 is missing 19");
 
     // That trap also holds for a real process, whose batch may be late.
-    let dir = compile_edit("port", (TIMER, &unless_ack_is_due), STEPPER);
     let story = include_str!("../../src/lesson/stories/port.story");
     let late = story.replace("12200 broadcast", "12290 broadcast");
     fs::write(dir.join("late.story"), late).unwrap();
@@ -233,7 +194,7 @@ fn the_story_for_ports_passes_in_silence_only_without_their_bugs() {
     late.stdout.assert_contains("n3 is missing 19");
 
     // Other timers are no bug.
-    for timer in [("(190)", "(50)"), ("(1000)", "(100)"), ("(1400)", "(2000)")] {
+    for timer in [BATCH_50_MS, ACK_100_MS, RETRANSMIT_2000_MS] {
         trace(0, timer).assert_contains("silence");
     }
 }

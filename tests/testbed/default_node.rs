@@ -133,7 +133,7 @@ fn an_exported_star_without_echo_fails_the_first_challenge() {
 #[test]
 fn an_exported_star_that_does_not_compile_passes_nothing() {
     let project = export_project("default-project-broken");
-    star_edit::replace(&project.join("src"), "pub fn queue(", "pub queue(");
+    star_edit::apply(&project.join("src"), &[star_edit::SYNTAX_ERROR]);
 
     for place in [".", "src/star"] {
         for args in [TEST_ECHO, "challenges 1"] {

@@ -47,11 +47,13 @@ mod vacuous;
 mod verdicts;
 mod workloads;
 
+#[path = "../support/patch.rs"]
+mod patch;
 #[path = "../support/processes.rs"]
 mod processes;
 #[path = "../support/random.rs"]
 mod random;
-#[path = "../support/star_edit.rs"]
+#[path = "../support/star_edit/mod.rs"]
 mod star_edit;
 
 use std::fs;
@@ -59,6 +61,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 // What the modules share. Each imports all of it.
+use patch::Patch;
 use processes::*;
 use text::Text;
 

@@ -1,6 +1,7 @@
 //! `expect silence`, mostly with edited stars in `port.story`.
 
 use crate::broken_stars::{STEPPER, compile_edits};
+use crate::star_edit::*;
 use crate::*;
 
 const PORT: &str = include_str!("../../src/lesson/stories/port.story");
@@ -35,8 +36,8 @@ fn the_star_passes_the_story_for_ports_in_silence() {
 
 #[test]
 fn ten_times_slower_timers_pass() {
-    let retransmission = ("(1400)", "(14000)");
-    let all = [("(190)", "(1900)"), ("(1000)", "(10000)"), retransmission];
+    let retransmission = TEN_TIMES_SLOWER_RETRANSMIT;
+    let all = [TEN_TIMES_SLOWER_BATCH, TEN_TIMES_SLOWER_ACK, retransmission];
     // With that timer alone, nothing before the story's end shows that the star is slow.
     for edits in [&all[..], &[retransmission]] {
         let dir = compile_edits("slow", edits, STEPPER);
@@ -50,7 +51,7 @@ fn ten_times_slower_timers_pass() {
 
 #[test]
 fn acks_of_acks_fail_with_evidence() {
-    let dir = compile_edits("chatter", &[("!values.is_empty()", "true")], STEPPER);
+    let dir = compile_edits("chatter", &[ACKS_AN_ACK], STEPPER);
     let stdout = trace(1, &dir, PORT, "star");
     stdout.assert_contains_all(&["still active", "n0, n1, n2 and n3 sent", "\"delta\""]);
     stdout.assert_lacks("missing");
@@ -61,25 +62,19 @@ fn acks_of_acks_fail_with_evidence() {
 
 #[test]
 fn a_heartbeat_every_minute_fails() {
-    let beat = "self.ack_at = self.always_batches.then_some(now + Duration::from_secs(60));";
-    let dir = compile_edits("heartbeat", &[("self.ack_at = None;", beat)], STEPPER);
+    let dir = compile_edits("heartbeat", &[HUB_HAS_HEARTBEAT], STEPPER);
     trace(1, &dir, PORT, "star").assert_contains_all(&["still active", ": n0 sent"]);
 }
 
 #[test]
 fn a_timer_that_ticks_without_sending_passes() {
-    let check = "let is_due = self.deadline()";
-    let tick = "self.retransmit_at = Some(now + Duration::from_secs(1));";
-    let ticks = format!("if self.unacked.is_empty() {{ {tick} }} {check}");
-    let dir = compile_edits("idle-tick", &[(check, &ticks)], STEPPER);
+    let dir = compile_edits("idle-tick", &[TICKS_WHILE_IDLE], STEPPER);
     trace(0, &dir, PORT, "star").assert_contains("fell silent");
 }
 
 #[test]
 fn deltas_that_the_final_reads_cause_are_no_activity() {
-    let read = "let values = message::list(&self.values);";
-    let send = format!("self.neighbours[0].link.queue(now, self.values.first().unwrap()); {read}");
-    let dir = compile_edits("sends-on-read", &[(read, &send)], STEPPER);
+    let dir = compile_edits("sends-on-read", &[SENDS_ON_READ], STEPPER);
 
     let story = "nodes 2\nexpect silence\n0 broadcast n1 11";
     trace(0, &dir, story, "star").assert_contains("silence after");

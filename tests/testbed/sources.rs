@@ -2,23 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::broken_stars::{NO_TIMER, TIMER};
+use crate::star_edit::*;
 use crate::*;
-
-/// The first line of the star's `main`.
-const START: &str = "let mut star = Star::default();";
-
-/// A student's module, which reaches the star's by either path and prints their types.
-const OWN_MODULE: &str = r#"
-#[allow(dead_code)]
-pub mod own {
-    use crate::message::{Message, Refusal};
-
-    fn show(all: (crate::link::Link, super::link::Delta, Message<'_>, Refusal)) {
-        dbg!(all);
-    }
-}
-"#;
 
 /// The star's project, moved away from the other examples, in a path with a space.
 struct Home(PathBuf);
@@ -33,12 +18,8 @@ impl Home {
         Home(dir.join("my star"))
     }
 
-    fn edit(&self, old: &str, new: &str) {
-        star_edit::replace(&self.0.join("src"), old, new);
-    }
-
-    fn add_own_module(&self) {
-        self.edit("pub mod stdio;", &format!("pub mod stdio;{OWN_MODULE}"));
+    fn edit(&self, edit: Patch) {
+        star_edit::apply(&self.0.join("src"), &[edit]);
     }
 
     fn command(&self, args: &str) -> Command {
@@ -125,7 +106,7 @@ fn the_project_stands_alone() {
 #[test]
 fn a_star_without_retransmission_fails_however_it_is_called() {
     let home = Home::new("no-timer");
-    home.edit(TIMER, NO_TIMER);
+    home.edit(NEVER_RETRANSMITS);
 
     let here = |args| home.run_sh(".", "./run.sh", args);
     let elsewhere = |args| home.run_sh("tests", "../run.sh", args);
@@ -185,7 +166,7 @@ fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
     );
 
     // The unused variable gets a warning, which must be shown once.
-    home.edit(TIMER, "self.retransmit_at = None; let unused = now;");
+    home.edit(NEVER_RETRANSMITS_WITH_WARNING);
     fs::rename(home.0.join("src/star.rs"), home.0.join("src/my node.rs")).unwrap();
     let sources = files::list_visible(home.0.join("src"));
     let failed = home.run(1, &format!("{partition} 'src/my node.rs'"));
@@ -197,10 +178,7 @@ fn an_experiment_at_home_gets_the_verdict_on_the_latest_edit() {
 #[test]
 fn a_simulated_star_has_its_own_random_numbers_and_a_date() {
     let home = Home::new("random");
-    let draw = r#"
-        assert!(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() > 1_700_000_000);
-        eprintln!("{}", std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0));"#;
-    home.edit(START, &format!("{START} {draw}"));
+    home.edit(LOGS_RANDOM_NUMBER_AND_CHECKS_DATE);
 
     let [first, again, other] = [1, 1, 2].map(|seed| {
         let run = "crash --virtual --node-count 2 --rate 5 --nemesis kill --nemesis-kind all";
@@ -218,11 +196,8 @@ fn a_simulated_star_has_its_own_random_numbers_and_a_date() {
 #[test]
 fn the_transcript_has_extra_fields() {
     let home = Home::new("additions");
-    home.edit(
-        r#"("ack", &self.ack),"#,
-        r#"("ack", &self.ack), ("run", &77),"#,
-    );
-    home.add_own_module();
+    home.edit(EXTRA_FIELD);
+    home.edit(OWN_MODULE);
 
     // Every file has the execute bit on many shared folders.
     home.shell("chmod +x src/star.rs; printf 'nodes 2\\n0 broadcast n1 11' >a.story");
@@ -234,12 +209,9 @@ fn the_transcript_has_extra_fields() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_has_assertions_and_overflow_checks_on_either_clock() {
-    for bug in [
-        "debug_assert!(!star.id.is_empty());",
-        "dbg!(star.neighbours.len() - 1);",
-    ] {
+    for bug in [FAILS_DEBUG_ASSERTION, OVERFLOWS] {
         let home = Home::new("checks");
-        home.edit(START, &format!("{START} {bug}"));
+        home.edit(bug);
         for clock in ["", "--virtual"] {
             let args = format!("efficient --node-count 1 {SHORT} {clock} --bin src/star.rs");
             home.run(1, &args).stderr.assert_contains("panic");
@@ -251,11 +223,8 @@ fn a_star_has_assertions_and_overflow_checks_on_either_clock() {
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_that_has_learnt_another_workload_runs_it() {
     let home = Home::new("counter");
-    home.edit(
-        r#""topology" => message.reply(out, &self.id, "topology_ok""#,
-        r#""add" => message.reply(out, &self.id, "add_ok""#,
-    );
-    home.edit(r#"("messages", &values)"#, r#"("value", &7)"#);
+    home.edit(REPLIES_TO_ADD);
+    home.edit(READS_7);
     home.shell("printf 'nodes 1\\nexpect all\\n0 add n0 7\\n500 end' >a.story");
     home.run(0, "trace a.story --bin src/star.rs");
 }
@@ -263,7 +232,7 @@ fn a_star_that_has_learnt_another_workload_runs_it() {
 #[test]
 fn a_star_that_answers_no_read_is_not_said_to_lose_values() {
     let home = Home::new("no-reads");
-    home.edit(r#""read" =>"#, r#""read" => {} "unused" =>"#);
+    home.edit(NO_READ_REPLY);
     home.shell("printf 'nodes 2\\n0 broadcast n1 11' >a.story");
 
     let stdout = home.run(0, "trace a.story --bin src/star.rs").stdout;
@@ -310,7 +279,7 @@ fn a_source_that_cannot_be_compiled_is_a_usage_error() {
     let stderr = run_command(2, with_old_rustc.env("PATH", old.parent().unwrap())).stderr;
     stderr.assert_contains(env!("CARGO_PKG_RUST_VERSION"));
 
-    home.edit("pub fn queue(", "pub queue(");
+    home.edit(SYNTAX_ERROR);
     for command in ["trace", "play", "challenges", "torture", "test -w echo"] {
         let stderr = home.run(2, &format!("{command} --bin src/star.rs")).stderr;
         stderr.assert_contains_all(&["--> src/star/link.rs:", "cargo build"]);
@@ -321,18 +290,14 @@ fn a_source_that_cannot_be_compiled_is_a_usage_error() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_that_cannot_be_simulated_is_told_what_to_do() {
-    let sleep = "std::thread::sleep(Duration::from_millis(190));";
-    let timeout =
-        "let _ = std::sync::mpsc::channel::<()>().1.recv_timeout(Duration::from_millis(190));";
-    let in_thread = |wait| format!("{START} std::thread::spawn(|| loop {{ {wait} }});");
-    for (old, new, advice) in [
-        ("pub fn main", "fn main".into(), "`pub fn main`"),
-        ("self.ack_at = None;", sleep.into(), "real time"),
-        (START, in_thread(sleep), "real time"),
-        (START, in_thread(timeout), "real time"),
+    for (edit, advice) in [
+        (PRIVATE_MAIN, "`pub fn main`"),
+        (SLEEPS, "real time"),
+        (THREAD_SLEEPS, "real time"),
+        (THREAD_WAITS_FOR_CHANNEL, "real time"),
     ] {
         let home = Home::new("not-simulated");
-        home.edit(old, &new);
+        home.edit(edit);
         let args = "efficient --virtual --node-count 3 --bin src/star.rs";
         home.run(2, args).stderr.assert_contains(advice);
     }
@@ -342,8 +307,7 @@ fn a_star_that_cannot_be_simulated_is_told_what_to_do() {
 #[ignore = "slow: ./run.sh test-long"]
 fn a_seed_repeats_with_a_hash_set() {
     let home = Home::new("hash-set");
-    let hashed = "in std::collections::HashSet::<_>::from_iter(neighbours) {";
-    home.edit("in neighbours {", hashed);
+    home.edit(HASHES_NEIGHBOURS);
 
     let args = "partition --virtual --node-count 9 --time-limit 4 --loss 0.1 --bin src/star.rs";
     let [first, second] = [(); 2].map(|()| home.run(0, args));
@@ -407,12 +371,18 @@ fn a_killed_command_leaves_no_build() {
 #[ignore = "slow: ./run.sh test-long"]
 fn an_extended_project_passes_its_tests_and_is_not_the_installed_star() {
     let home = Home::new("cargo");
-    home.add_own_module();
+    home.edit(OWN_MODULE);
 
     let readme = fs::read_to_string(home.0.join("README.md")).unwrap();
     let (echo, rest) = readme.after("```rust\n").split_once("```").unwrap();
     let check = rest.lines().find_map(|it| it.strip_prefix("./run.sh "));
-    home.edit(r#""read" =>"#, &format!(r#"{echo} "read" =>"#));
+
+    // The README's arm goes above the one for reads.
+    let wrong = format!("{echo} {}", NO_READ_REPLY.right).leak();
+    home.edit(Patch {
+        wrong,
+        ..NO_READ_REPLY
+    });
     run_command(0, home.run_sh(".", "./run.sh", check.unwrap()));
 
     let cargo = "cargo test --target-dir target && cargo clippy --all-targets -- -D warnings";
@@ -422,20 +392,6 @@ fn an_extended_project_passes_its_tests_and_is_not_the_installed_star() {
     let args = format!("efficient --node-count 2 {SHORT} --bin target/debug/star");
     home.run(0, &args).stdout.assert_lacks("installed");
 }
-
-/// Makes the star a counter. Each increment spreads as a unique string that ends in its amount.
-const COUNTER: &str = r#"
-    "add" => {
-        let entry = format!("{} {} {}", self.id, self.values.len(), body.count("delta")?);
-        self.add_value(now, &Value::new(&json::Json::String(entry)), src);
-        message.reply(out, &self.id, "add_ok", &[]);
-    }
-    "read" => {
-        let amount = |it: &Value| it.to_string().rsplit([' ', '"']).nth(1)?.parse::<u64>().ok();
-        let sum: u64 = self.values.iter().filter_map(amount).sum();
-        message.reply(out, &self.id, "read_ok", &[("value", &sum)]);
-    }
-    "unused" =>"#;
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
@@ -447,8 +403,7 @@ fn the_readmes_second_node_runs_beside_the_star() {
     home.shell(blocks.next().unwrap());
 
     let path = blocks.next().unwrap().split_whitespace().last().unwrap();
-    let copy = fs::read_to_string(home.0.join(path)).unwrap();
-    fs::write(home.0.join(path), copy.replace(r#""read" =>"#, COUNTER)).unwrap();
+    COUNTER.apply_to_file(&home.0.join(path));
 
     // The challenge itself would take half a minute.
     let short = "--node-count 3 --rate 50 --time-limit 1 --quiet 3";

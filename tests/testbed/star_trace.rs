@@ -1,6 +1,8 @@
 //! Tests what `trace` infers from a node's messages: the star's transcript, or any node's traces.
 
+use crate::patch::Patch;
 use crate::processes::{empty_dir, require, root, run_command, testbed, trace_story, write_python};
+use crate::star_edit::{self, *};
 use crate::text::Text;
 
 /// Runs a story that must pass in the directory `name`, and returns what it prints.
@@ -15,9 +17,9 @@ fn narrate(name: &str, story: &str) -> String {
 
 /// Writes a star with these `edits`, and returns a function like [`narrate`] for it, which takes
 /// the expected exit status and a story.
-fn edit_star(name: &str, edits: &[(&str, &str)]) -> impl Fn(i32, &str) -> String + use<> {
+fn edit_star(name: &str, edits: &[Patch]) -> impl Fn(i32, &str) -> String + use<> {
     let dir = empty_dir(name);
-    crate::star_edit::copy(&dir, edits);
+    star_edit::copy(&dir, edits);
 
     move |status, story| {
         let mut command = trace_story(&dir, story, "--bin star.rs");
@@ -102,8 +104,7 @@ fn the_transcript_and_the_files_count_the_same_messages() {
 
 #[test]
 fn the_handshake_is_in_no_figure_or_timeline_of_a_failure() {
-    let reply = r#"message.reply(out, &self.id, "broadcast_ok", &[]);"#;
-    let narrate = edit_star("no-reply", &[(reply, "")]);
+    let narrate = edit_star("no-reply", &[NO_BROADCAST_REPLY]);
     let text = narrate(1, "nodes 3\nexpect all\n0 broadcast n1 11\n6500 cut n2\n");
     text.assert_contains_all(&["after 4 messages", "the nodes sent 4 delta messages"]);
     text.assert_lacks("yours=0");
@@ -114,8 +115,7 @@ fn the_handshake_is_in_no_figure_or_timeline_of_a_failure() {
 
 #[test]
 fn a_star_without_retransmission_loses_a_dropped_value() {
-    let timer = "(count > 0).then_some(now + RETRANSMIT_AFTER)";
-    let narrate = edit_star("no-retransmission", &[(timer, "None")]);
+    let narrate = edit_star("no-retransmission", &[NEVER_RETRANSMITS]);
 
     let lost = include_str!("../../src/lesson/stories/lost.story");
     narrate(1, &format!("{lost}expect all\n")).assert_contains_all(&["after 1 message:", "FAIL"]);
@@ -124,10 +124,7 @@ fn a_star_without_retransmission_loses_a_dropped_value() {
 
 #[test]
 fn a_panic_is_placed_before_the_story_or_in_it() {
-    let receive = "self.theirs = incarnation;";
-    let check =
-        format!("{receive} assert!(yours != 0 || self.id != \"n2\"); assert!(delta.ack == 0);");
-    let narrate = edit_star("hello-panic", &[(receive, &check)]);
+    let narrate = edit_star("hello-panic", &[PANICS_AT_HELLO_FROM_N2_OR_ANY_ACK]);
     let count = |total| format!(r#""server_messages":{{"total":{total},"#);
 
     let text = narrate(1, "nodes 3\n0 say unreached\n");
@@ -299,18 +296,12 @@ fn the_first_example_of_restarts_names_each_life_within_80_columns() {
 
 #[test]
 fn a_difference_after_a_restart_is_printed_after_a_pass() {
-    let narrate = edit_star(
-        "lucky",
-        &[("(self.sent + 1, self.sent + 1)", "(self.sent, self.sent)")],
-    );
+    let narrate = edit_star("lucky", &[HELLO_TAKES_NO_OFFSET]);
     let story = "nodes 2\nexpect all\n0 broadcast n1 11\n3000 kill n1\n3000 start n1\n";
     narrate(0, story).assert_contains_all(&["First difference", "PASS"]);
 
     // This star differs from its first delta on, which is its author's business.
-    let narrate = edit_star(
-        "echoing",
-        &[("neighbour.id != sender", "!sender.is_empty()")],
-    );
+    let narrate = edit_star("echoing", &[ECHOES_VALUES]);
     narrate(0, story).assert_lacks("First difference");
 }
 
@@ -356,13 +347,9 @@ fn a_star_without_rules_for_restarts_is_checked_by_the_others() {
     let narrate = edit_star(
         "unlabelled",
         &[
-            ("hello_at: Some(now + RETRANSMIT_AFTER)", "hello_at: None"),
-            (
-                r#"&[("incarnation", &self.ours), ("yours", &yours)]"#,
-                "&[]",
-            ),
-            (r#"body.count("incarnation")?"#, "0"),
-            (r#"body.count("yours")?"#, "self.ours"),
+            HELLO_TIMER_NEVER_STARTS,
+            SENDS_NO_INCARNATIONS,
+            READS_NO_INCARNATIONS,
         ],
     );
     let text = narrate(1, STALE_ACK);
@@ -379,41 +366,24 @@ const STALE_ACK: &str = "nodes 3\nexpect all\n0 broadcast n1 11\n5000 kill n1\n5
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_wrong_rule_for_restarts_is_the_first_difference() {
-    for (old, new, difference) in [
-        ("delta.ack = 0;", "", "send [21] at offset 0"),
-        (
-            "(self.sent + 1, self.sent + 1)",
-            "(self.sent, self.sent)",
-            "at offset 2",
-        ),
-        ("self.start_over(now, values);", "", "at offset 2"),
-        ("1 + RandomState", "1 + 0 * RandomState", "a new number"),
-        ("&& !self.link.owes_ack()", "", ", yours "),
+    for (edit, difference) in [
+        (BELIEVES_EVERY_ACK, "send [21] at offset 0"),
+        (HELLO_TAKES_NO_OFFSET, "at offset 2"),
+        (NEVER_STARTS_OVER, "at offset 2"),
+        (CONSTANT_INCARNATION, "a new number"),
+        (HELLO_COMES_BEFORE_ACK, ", yours "),
     ] {
         let story = STALE_ACK.replace("expect all\n", "");
-        let text = edit_star("wrong-rule", &[(old, new)])(0, &story).replace('\n', " ");
-        let (_, right) = text.split_once("where the star would").expect(old);
+        let text = edit_star("wrong-rule", &[edit])(0, &story).replace('\n', " ");
+        let (_, right) = text.split_once("where the star would").expect(edit.name);
         right.assert_contains(difference);
     }
 }
 
 #[test]
 fn any_tree_is_narrated_over_the_links_that_it_uses() {
-    // Three nodes form a full mesh in which nobody relays, four have two hubs, and more a binary tree.
-    let shapes = "nodes.iter().filter(|other| {
-        let [a, b] = [id, other].map(|it| it[1..].parse::<usize>().unwrap());
-        a != b && if nodes.len() <= 4 { a.min(b) < 2 } else { (a.max(b) - 1) / 2 == a.min(b) }
-    })";
-    let narrate = edit_star(
-        "trees",
-        &[
-            ("if is_hub { leaves } else { &nodes[..1] }", shapes),
-            (
-                "neighbour.id != sender",
-                "neighbour.id != sender && (value.length() < 3 || sender.starts_with('c'))",
-            ),
-        ],
-    );
+    // In the mesh of three nodes, nobody relays 111.
+    let narrate = edit_star("trees", &[OTHER_TREES, RELAYS_ONLY_SHORT_VALUES]);
 
     for (nodes, value, links) in [
         (3, 111, "n0-n1, n0-n2, n1-n2;"),

@@ -1,25 +1,14 @@
 //! Virtual time runs the whole star, and every edit of it gets an answer.
 
 use crate::broken_stars::{PROCESS, STEPPER, compile_edit, trace_edit};
+use crate::star_edit::*;
 use crate::*;
-
-/// A line of `Neighbour::transmit` that runs once for each delta.
-const SENT: &str = "delta.write(out, src, &self.id, more);";
-
-/// An edit whose panic is raised inside std, and the place that a screen must name.
-fn find_panic() -> ((&'static str, &'static str), String) {
-    let drain = "drain(..ack - self.acked)";
-    let mut lines = include_str!("../../src/star/link.rs").lines();
-    let index = lines.position(|it| it.contains(drain));
-    let line = 1 + index.expect("this test quotes link.rs; update it");
-    ((drain, "drain(..ack + 9)"), format!("link.rs:{line}"))
-}
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_panic_names_its_line_in_virtual_time() {
-    let (edit, place) = find_panic();
-    let dir = compile_edit("panic", edit, STEPPER);
+    let place = locate(PANICS_INSIDE_STD);
+    let dir = compile_edit("panic", PANICS_INSIDE_STD, STEPPER);
 
     let traced = run_command(1, testbed_beside(&dir, "trace --bin star"));
     traced.stdout.assert_contains("flushes the batch");
@@ -47,8 +36,8 @@ fn a_panic_names_its_line_in_virtual_time() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_panic_names_its_line_in_a_real_process() {
-    let (edit, place) = find_panic();
-    let dir = compile_edit("real-panic", edit, PROCESS);
+    let place = locate(PANICS_INSIDE_STD);
+    let dir = compile_edit("real-panic", PANICS_INSIDE_STD, PROCESS);
     let command = testbed_beside(&dir, "efficient --bin star --node-count 3");
     let printed = run_command(1, command).printed();
     printed.assert_contains(&place);
@@ -57,14 +46,13 @@ fn a_panic_names_its_line_in_a_real_process() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
-    let (timeout, due) = ("from_millis(1400)", "has a deadline that is always due");
-    let rest = "self.ack_at = None;";
+    let due = "has a deadline that is always due";
     for (edit, reason) in [
-        ((timeout, "from_nanos(1)"), due),
-        (("star.end_turn(now, &mut out);", ""), due),
-        (("read(wait)", "read(Some(Duration::ZERO))"), "never sleeps"),
-        (("count += 1;", "bytes = 0;"), "looks like an endless loop"),
-        ((rest, "std::process::exit(3);"), "exit status: 3"),
+        (RETRANSMIT_1_NS, due),
+        (NEVER_ENDS_TURN, due),
+        (NEVER_SLEEPS, "never sleeps"),
+        (LOOPS_FOREVER, "looks like an endless loop"),
+        (EXITS_WITH_3, "exit status: 3"),
     ] {
         let printed = trace_edit(1, "restless", edit).printed();
         printed.unwrapped().assert_contains(reason);
@@ -75,8 +63,7 @@ fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_log_line_is_a_row_at_its_node_and_time() {
-    let log = format!(r#"{SENT} eprintln!("{{}} for {{}}", delta.values.len(), self.id);"#);
-    let stdout = trace_edit(0, "log", (SENT, &log)).stdout;
+    let stdout = trace_edit(0, "log", LOGS_EACH_DELTA).stdout;
     stdout.assert_contains("ok\n  0.020 s  |    !    |     n1's log: 1 for n0\n  0.020 s  |    o ");
     stdout.assert_count("'s log: ", 6);
 }
@@ -84,8 +71,7 @@ fn a_log_line_is_a_row_at_its_node_and_time() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_huge_log_cannot_flood_a_trace() {
-    let log = r#"eprintln!("{}", "x".repeat(9000)); for _ in 0..9000 { eprintln!("again"); }"#;
-    let stdout = trace_edit(0, "huge-log", (SENT, &format!("{SENT} {log}"))).stdout;
+    let stdout = trace_edit(0, "huge-log", FLOODS_LOG).stdout;
     stdout.assert_count("n0's log: again", 499);
     assert!(stdout.matches('x').count() < 3 * 600);
     stdout.assert_contains("the rest is in node-logs/n0.log");
@@ -94,8 +80,7 @@ fn a_huge_log_cannot_flood_a_trace() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_turn_that_logs_forever_keeps_only_its_end() {
-    let log = r#"let line = "x".repeat(1 << 20); loop { eprintln!("{line}"); }"#;
-    let printed = trace_edit(1, "endless-log", ("self.ack_at = None;", log)).printed();
+    let printed = trace_edit(1, "endless-log", LOGS_FOREVER).printed();
 
     let log = read("broken-star-endless-log/target/runs/trace/node-logs/n0.log");
     let bytes: usize = log.split(' ').find_map(|it| it.parse().ok()).unwrap();
@@ -105,9 +90,7 @@ fn a_turn_that_logs_forever_keeps_only_its_end() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn stars_that_keep_each_other_awake_are_stopped() {
-    let ack = "self.received = self.received.max(offset + values.len());";
-    let ack_every_ack = format!("{ack} self.ack_at = Some(now);");
-    let dir = compile_edit("ping-pong", (ack, &ack_every_ack), STEPPER);
+    let dir = compile_edit("ping-pong", ACKS_EVERYTHING_AT_ONCE, STEPPER);
     let args = "test -w broadcast --virtual --bin star --node-count 2 --latency 0";
     let printed = run_command(1, testbed_beside(&dir, args)).printed();
     printed
@@ -118,7 +101,7 @@ fn stars_that_keep_each_other_awake_are_stopped() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn the_log_names_a_field_that_was_renamed_at_one_end() {
-    let dir = compile_edit("renamed", (r#"("offset", &"#, r#"("seq", &"#), STEPPER);
+    let dir = compile_edit("renamed", RENAMES_OFFSET, STEPPER);
     for args in ["trace", "efficient --virtual --node-count 3 --rate 5"] {
         let stdout = output(testbed_beside(&dir, &format!("{args} --bin star"))).stdout;
         stdout.unwrapped().assert_contains("offset is missing");
@@ -128,8 +111,7 @@ fn the_log_names_a_field_that_was_renamed_at_one_end() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_trace_without_a_transcript_quotes_the_reason() {
-    let edit = (r#"dest, "delta""#, r#"dest, "gossip""#);
-    let dir = compile_edit("other-type", edit, STEPPER);
+    let dir = compile_edit("other-type", RENAMES_DELTA, STEPPER);
     let stdout = output(testbed_beside(&dir, "trace --bin star")).stdout;
     let quote = r#"because n1 sent n0 {"type":"gossip""#;
     stdout.unwrapped().assert_contains(quote);
@@ -138,12 +120,7 @@ fn a_trace_without_a_transcript_quotes_the_reason() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn lines_longer_than_a_pipe_holds_change_nothing() {
-    let padded = r#"("ack", &{
-        let spaces = " ".repeat(1 << 20);
-        if !self.values.is_empty() { eprintln!("{spaces}"); }
-        format!("{spaces}{}", self.ack)
-    })"#;
-    let stdout = trace_edit(0, "long", (r#"("ack", &self.ack)"#, padded)).stdout;
+    let stdout = trace_edit(0, "long", DELTAS_AND_LOGS_OVERFILL_PIPE).stdout;
     assert_eq!(stdout, run(0, "short-lines", "trace --bin star").stdout);
 }
 
@@ -151,8 +128,7 @@ fn lines_longer_than_a_pipe_holds_change_nothing() {
 #[ignore = "slow: ./run.sh test-long"]
 fn a_star_in_an_endless_loop_does_not_outlive_the_testbed() {
     // Opening a FIFO waits for its other end, and reading it ends when the writer has gone.
-    let hang = r#"let _fifo = std::fs::File::create(std::env::var("FIFO").unwrap()); loop {}"#;
-    let dir = compile_edit("orphan", ("self.ack_at = None;", hang), STEPPER);
+    let dir = compile_edit("orphan", OPENS_FIFO_AND_HANGS, STEPPER);
     let path = dir.join("fifo");
     run_command(0, Command::new("mkfifo").arg(&path));
 

@@ -4,6 +4,7 @@
 pub mod files;
 mod mechanisms;
 
+pub use crate::patch::Patch;
 pub use mechanisms::MECHANISMS;
 
 use std::path::{Path, PathBuf};
@@ -17,25 +18,8 @@ const MAX_MEMORY: u64 = 8_000_000;
 /// The exit status of a command that was rejected, and so has tested nothing.
 pub const USAGE_ERROR: i32 = 2;
 
-/// A change to one place in the source.
-pub struct Patch {
-    /// The patch's name, which describes the bug.
-    pub name: &'static str,
-    pub file: &'static str,
-    /// The original text, which must occur exactly once in the file.
-    pub right: &'static str,
-    /// The text that replaces it in the copy.
-    pub wrong: &'static str,
-}
-
 pub fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
-}
-
-/// Counts how many times a patch's original text occurs in its file.
-pub fn count_matches(patch: &Patch) -> usize {
-    let source = std::fs::read_to_string(root().join(patch.file)).expect(patch.file);
-    source.matches(patch.right).count()
 }
 
 /// Returns the patches whose names contain the argument to `./run.sh mutants` or `./run.sh
@@ -95,12 +79,10 @@ impl Copy {
 
     /// Calls `action` with the patch applied, then reverts it.
     pub fn with<T>(&self, patch: &Patch, action: impl FnOnce(&Copy) -> T) -> T {
-        let (matches, name) = (count_matches(patch), patch.name);
-        assert_eq!(matches, 1, "the patch '{name}' should match exactly once");
         let path = self.dir.join(patch.file);
         let right = std::fs::read_to_string(&path).expect(patch.file);
-        let wrong = right.replacen(patch.right, patch.wrong, 1);
-        std::fs::write(&path, wrong).expect(patch.file);
+        patch.apply_to_file(&path);
+
         let result = action(self);
         std::fs::write(&path, right).expect(patch.file);
         result

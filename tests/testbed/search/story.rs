@@ -38,9 +38,7 @@ impl Node {
 
 /// Writes the source of [`Node::DeafStar`] into `dir`.
 pub fn write_deaf_star(dir: &Path) {
-    let arm = r#""broadcast" => {"#;
-    let deaf = r#""broadcast" if message::list([&body.value("message")?]) == "[1]" => {}"#;
-    star_edit::copy(dir, &[(arm, &[deaf, arm].concat())]);
+    star_edit::copy(dir, &[star_edit::IGNORES_VALUE_1]);
 }
 
 /// A story with `expect all`. It writes 1, 2, 4 and so on, so a set of writes is one integer, and
