@@ -69,7 +69,7 @@ fn compare(dir: &Path) -> Result<bool, Failure> {
         let simulated = measure(&options, dir)?;
 
         // Two broken runs could agree, too.
-        if let Some(problem) = real.problems.first().or(simulated.problems.first()) {
+        if let Some(problem) = real.problems().first().or(simulated.problems().first()) {
             let problem = &problem.text;
             print(&format!("{table}\nFAIL: a run is invalid: {problem}\n"));
             return Ok(false);
@@ -88,9 +88,9 @@ fn compare(dir: &Path) -> Result<bool, Failure> {
 fn measure_processes(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, Failure> {
     let recording = Recording::create(dir)?;
     let mut nodes = job::start_nodes(options, program, dir)?;
-    let (result, _) = run(options, &mut nodes, recording, ProgressLine::Hidden)?;
+    let finished = run(options, &mut nodes, recording, ProgressLine::Hidden)?;
     nodes.stop();
-    Ok(result)
+    finished.decide(dir)
 }
 
 fn row(settings: &str, clock: &str, result: &RunResult) -> String {

@@ -39,6 +39,5 @@ pub fn measure(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
 
     let progress = ProgressLine::shown_if(is_interactive(&std::io::stderr()));
     let recording = Recording::create(dir)?;
-    let (result, _) = run_virtual(options, recording, None, progress)?;
-    Ok(result)
+    run_virtual(options, recording, None, progress)?.decide(dir)
 }

@@ -7,7 +7,7 @@ use crate::nodes::program::Kind;
 use crate::nodes::{built_in, signals};
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
-use crate::run::result::RunResult;
+use crate::run::result::FinishedRun;
 use crate::run::{ProgressLine, run};
 use crate::support::failure::Failure;
 
@@ -22,7 +22,7 @@ pub fn run_virtual(
     recording: Recording,
     dir: Option<&Path>,
     progress: ProgressLine,
-) -> Result<(RunResult, Recording), Failure> {
+) -> Result<FinishedRun, Failure> {
     let count = options.nodes.count;
     let small_nodes = match options.nodes.bin.program() {
         Some(flood) if flood.kind == Kind::Flood => Some(built_in::start_floods(count)),

@@ -12,14 +12,22 @@
 //! reads them back one at a time, and [`reader`] indexes a whole run. [`shown`] stores the results
 //! of set reads, [`flood`] describes a flood of messages, and [`encoded`] decodes JSON inside
 //! strings. [`cleanup`] deletes a run's files, and [`scratch`] provides temporary directories.
+//!
+//! Both the verdict and its explanation ask a recording these things: [`replay`] reruns the
+//! workload's checker, [`story_end`] finds what a story's final reads lack, [`body_text`] quotes a
+//! body, and [`known_format`] reads the full node's messages.
 
+pub mod body_text;
 pub mod cleanup;
 mod encoded;
 pub mod event;
 pub mod flood;
+pub mod known_format;
 pub mod reader;
+pub mod replay;
 pub mod scratch;
 pub mod shown;
+pub mod story_end;
 pub mod stream;
 #[cfg(test)]
 mod tests;

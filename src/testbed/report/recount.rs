@@ -9,7 +9,7 @@ use crate::recording::event::{RunEvent, text_of};
 use crate::recording::stream::Stream;
 use crate::run::options::Options;
 use crate::run::result::{Counts, KindCounts, RunResult};
-use crate::workloads::{Kind, Role, Verdict};
+use crate::workloads::{Kind, Role};
 
 /// Builds the result of a run that ended early, with `reason` as its problem. Counts the clients'
 /// requests and the nodes' own messages in the recording in `dir`, but not how the requests ended.
@@ -25,21 +25,13 @@ pub fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<Explai
     };
     let mut kinds = Vec::from_iter(options.create_load().profile().kinds().map(zero_counts));
     let mut counts = Counts::default();
-    counts.problems.add(reason.to_owned());
 
     // The real Maelstrom leaves no recording.
     if !options.maelstrom {
         count_messages(options, dir, &mut counts, &mut kinds)?;
     }
 
-    // `RunResult::new` checks how the requests of each kind ended. That is unknown here, so their
-    // counts are added only afterwards.
-    let mut result = RunResult::new(options, counts, Verdict::default());
-    result.counts.kinds = kinds;
-
-    // A long problem loses its end, but this one ends with a dead node's last lines.
-    result.problems[0].text = reason.to_owned();
-    Ok(result.into())
+    Ok(RunResult::of_abort(options, counts, kinds, reason).into())
 }
 
 fn count_messages(

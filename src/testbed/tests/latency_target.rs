@@ -25,7 +25,7 @@ struct Metrics {
 
 fn run(options: Options) -> Metrics {
     let result = in_scratch_dir(|dir| measure(&options, dir).unwrap());
-    assert_eq!(result.validity, Validity::Valid, "in the run {options:?}");
+    assert_eq!(result.validity(), Validity::Valid, "in the run {options:?}");
     let (messages, [median, _, max]) = metrics(&result);
     Metrics {
         messages,
@@ -63,7 +63,7 @@ fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
     for options in runs {
         let result = in_scratch_dir(|dir| measure(&options, dir).unwrap());
         assert_eq!(
-            (result.validity, result.target_outcome()),
+            (result.validity(), result.target_outcome()),
             (Validity::Valid, Some(Outcome::Pass)),
             "the run should be valid and meet its target, with {options:?}\n{}",
             ExplainedRun::from(result.clone()).text()

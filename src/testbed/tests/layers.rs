@@ -177,7 +177,7 @@ fn one_directory_of_the_testbed_imports_the_full_node() {
         // Prints up to how many nodes one hub is the default.
         "commands::scale",
         // Reads the node's messages, in any recording.
-        "explain::causes::known_format",
+        "recording::known_format",
         // Reads the node's arguments.
         "run::options::full_node",
     ];

@@ -43,8 +43,8 @@ pub fn in_scratch_dir<T>(run: impl FnOnce(&Path) -> T) -> T {
 pub fn simulate<T>(options: &Options, inspect: impl FnOnce(RunResult, &Path) -> T) -> T {
     in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
-        let (result, _) = run_virtual(options, recording, None, ProgressLine::Hidden).unwrap();
-        inspect(result, dir)
+        let finished = run_virtual(options, recording, None, ProgressLine::Hidden).unwrap();
+        inspect(finished.decide(dir).unwrap(), dir)
     })
 }
 
@@ -58,7 +58,7 @@ fn simulate_nodes<T>(
     in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
         let ended = run(options, &mut nodes, recording, ProgressLine::Hidden);
-        inspect(ended.map(|(result, _)| result), dir)
+        inspect(ended.and_then(|finished| finished.decide(dir)), dir)
     })
 }
 

@@ -192,7 +192,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
         })
     });
     let recording = Recording::create(dir).unwrap();
-    let (result, _) = match run(&options, &mut nodes, recording, ProgressLine::Hidden) {
+    let finished = match run(&options, &mut nodes, recording, ProgressLine::Hidden) {
         Ok(finished) => finished,
         Err(failure) => {
             assert!(
@@ -203,7 +203,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
             return false;
         }
     };
-    let result = ExplainedRun::new(result, dir);
+    let result = ExplainedRun::new(finished.decide(dir).unwrap(), dir);
     Json::parse(result.to_json().to_string().as_bytes()).unwrap();
     page::write(&result, dir).unwrap();
     maelstrom::write(&result, &result.text(), dir).unwrap();

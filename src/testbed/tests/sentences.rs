@@ -5,8 +5,8 @@ use crate::test_text::Text;
 use hubcast::json::Json;
 
 use crate::explain::causes::tests::files;
-use crate::explain::causes::timeline::{Focus, shorten_json};
 use crate::explain::causes::{Explanation, explain};
+use crate::recording::body_text::{Keep, shorten_json};
 
 fn trace(recording: &str, item: &str) -> Explanation {
     explain(&files(recording).parse(), Some(item)).unwrap()
@@ -65,6 +65,6 @@ fn shortened_json_keeps_its_brackets_and_quotes() {
         [r#"{"offset":12345,"msg":"some text"}"#; 9].join(",")
     );
     let json = format!(r#"{{"a":{entries},"b":{entries},"c":{entries}}}"#);
-    let short = shorten_json(&Json::parse(json.as_bytes()).unwrap(), &Focus::default());
+    let short = shorten_json(&Json::parse(json.as_bytes()).unwrap(), Keep::default());
     assert_eq!(short, r#"{"a":[...],"b":[...],"c":[...]}"#);
 }

@@ -34,8 +34,8 @@ fn recording_size_grows_linearly_with_story_length() {
             .map(|value| format!("{} broadcast n{} {value}\n", value * 100, value % 5))
             .collect();
         in_scratch_dir(|dir| {
-            let (_, result) = run_story(&steps.parse().unwrap(), dir).unwrap();
-            assert_eq!(result.findings(), []);
+            let (_, finished) = run_story(&steps.parse().unwrap(), dir).unwrap();
+            assert_eq!(finished.decide(dir).unwrap().findings(), []);
             fs::metadata(dir.join("messages.jsonl")).unwrap().len()
         })
     };

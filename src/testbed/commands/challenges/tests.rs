@@ -494,7 +494,7 @@ fn stalls_are_mentioned_beside_a_failure_only_if_it_is_on_a_figure() {
             let mut result = result(options)?;
             result.counts.stalls.push(stall(None, 1000, 300));
             if options.job == Job::Challenge("3b") {
-                result.problems.push(Finding::new(kind, "a problem"));
+                result.plant(Finding::new(kind, "a problem"));
             }
             Ok(result)
         });

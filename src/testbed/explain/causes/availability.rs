@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use hubcast::json::Json;
 
 use super::Explanation;
-use super::ending::find_hang;
 use super::timeline::{Exchanges, Focus};
 use super::unanswered::{Reason, find_mismatched_operations};
 use crate::recording::reader::{Completion, Operation, Recorded};
+use crate::recording::story_end::find_hang;
 use crate::support::words::{list, plural, seconds, shorten_to};
 
 /// The item name that selects these operations in `trace`.

@@ -19,9 +19,8 @@
 //! | file | content |
 //! |---|---|
 //! | [`fields`] | the fields of an unknown protocol that carry items |
-//! | [`known_format`] | what is known of the full node's messages |
 //! | [`item_index`] | the messages that carry each item |
-//! | [`ending`] | a story's end state |
+//! | [`ending`] | how a story ended, for its transcript and for `torture` |
 //! | [`set`] | explanations for `broadcast` and `g-set` |
 //! | [`witness`] | conflicting operations, for all other workloads |
 //! | [`operation`] | the operation that triggers any other problem |
@@ -30,7 +29,6 @@
 //! | [`wakeup`] | replies that wait for the node's next line |
 //! | [`input`] | nodes that stop reading, and floods |
 //! | [`availability`] | operations that did not succeed, by reason |
-//! | [`replay`] | reruns the workload's checker on the recorded history |
 //! | [`diagram`], [`lane_mark`], [`text`] | an explanation as a space-time diagram with sentences |
 
 pub mod availability;
@@ -39,10 +37,8 @@ pub mod ending;
 mod fields;
 mod input;
 mod item_index;
-mod known_format;
 mod lane_mark;
 mod operation;
-pub mod replay;
 mod set;
 pub use fields::Carriers;
 pub use set::breakdown::MessageBreakdown;

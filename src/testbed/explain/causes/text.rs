@@ -246,17 +246,6 @@ impl Explanation {
 }
 
 impl Recorded<'_> {
-    /// Formats these nodes as a list: "n0 and n1".
-    pub(super) fn names<'n>(&self, nodes: impl IntoIterator<Item = &'n usize>) -> String {
-        list(nodes.into_iter().map(|node| &self.nodes[*node]))
-    }
-
-    /// Lists these nodes with a verb that agrees in number: "n0 and n1 are".
-    pub(super) fn subject(&self, nodes: &[usize], [one, many]: [&str; 2]) -> String {
-        let verb = if nodes.len() == 1 { one } else { many };
-        format!("{} {verb}", self.names(nodes))
-    }
-
     /// Says "n0 is down" or "n0 is paused" if `party` is a node that stopped and never came back.
     pub(super) fn describe_final_outage(&self, party: Party) -> Option<String> {
         let Party::Node(node) = party else {

@@ -40,7 +40,7 @@ use crate::recording::reader::Fate;
 use crate::recording::writer::Recording;
 use crate::run::engine::{Engine, Mode, ProgressLine};
 use crate::run::options::Options;
-use crate::run::result::RunResult;
+use crate::run::result::FinishedRun;
 use crate::story::{Action, Story, Subject};
 use crate::support::failure::Failure;
 use crate::support::terminal::{self, Style};
@@ -146,9 +146,9 @@ pub fn can_describe(story: &Story) -> bool {
     }
 }
 
-/// Runs a story and returns its transcript and its result. Records the run, with each node's
+/// Runs a story and returns its transcript and the finished run. Records the run, with each node's
 /// values, in `dir`.
-pub fn run_story(story: &Story, dir: &Path) -> Result<(Transcript, RunResult), Failure> {
+pub fn run_story(story: &Story, dir: &Path) -> Result<(Transcript, FinishedRun), Failure> {
     let mut simulation = start_nodes(story)?;
 
     // The warm-up is a run of its own on the same nodes. It is not narrated, and the story's
@@ -167,9 +167,9 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<(Transcript, RunResult), F
     let options = narrated_options(story);
     let mut tracer = Tracer::new(story, simulation);
     tracer.describe_start();
-    let result = run(&options, &warm_up_steps, &mut tracer, recording)?;
+    let finished = run(&options, &warm_up_steps, &mut tracer, recording)?;
     tracer.describe_end();
-    Ok((tracer.transcript, result))
+    Ok((tracer.transcript, finished))
 }
 
 /// Creates the story's nodes in memory. They log at the debug level, because many sentences come
@@ -209,7 +209,7 @@ fn run(
     earlier: &[(Duration, Action)],
     nodes: &mut dyn Host,
     recording: Recording,
-) -> Result<RunResult, Failure> {
+) -> Result<FinishedRun, Failure> {
     let mut load = options.create_load();
     // Otherwise the checker would think that no client sent these values.
     for (index, (_, action)) in earlier.iter().enumerate() {
@@ -224,7 +224,7 @@ fn run(
 
     let mut engine = Engine::new(options, load, nodes, recording, ProgressLine::Hidden);
     engine.mode = Mode::Transcript;
-    engine.run().map(|(result, _)| result)
+    engine.run()
 }
 
 impl Tracer<'_> {

@@ -46,7 +46,7 @@ pub fn function_name(kind: &str) -> &str {
 
 /// The line that Maelstrom would print last for this result.
 pub fn last_line(result: &ExplainedRun) -> &'static str {
-    match result.validity {
+    match result.validity() {
         Validity::Undecided => UNDECIDED,
         _ if result.exits_successfully() => VALID,
         _ => INVALID,

@@ -40,7 +40,7 @@ pub fn results(result: &RunResult, statistics: &Statistics) -> Edn {
 
 /// The `:valid?` entry, which is `:unknown` if a checker gave up.
 fn validity(result: &RunResult, is_valid: bool) -> (&'static str, Edn) {
-    match result.validity {
+    match result.validity() {
         Validity::Undecided => (":valid?", Edn::word(":unknown")),
         _ => (":valid?", Edn::word(is_valid)),
     }
@@ -187,9 +187,9 @@ fn id_counts(result: &RunResult) -> Pairs {
 /// The `:workload` entry, which says what the workload's checker found. Each workload has the keys
 /// of Maelstrom's checker, in the same order.
 fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
-    let valid = validity(result, result.validity == Validity::Valid);
-    let has_errors = !result.problems.is_empty();
-    let errors = Edn::list(result.problems.iter().map(|it| Edn::text(&it.text)));
+    let valid = validity(result, result.validity() == Validity::Valid);
+    let has_errors = !result.problems().is_empty();
+    let errors = Edn::list(result.problems().iter().map(|it| Edn::text(&it.text)));
     let from_history = statistics.results(&result.verdict);
 
     let mut pairs = match result.options.workload {
@@ -284,18 +284,14 @@ mod tests {
             ops: 2,
             ..Counts::default()
         };
-        RunResult {
-            validity: match problems {
-                [] => Validity::Valid,
-                _ => Validity::NotValid,
-            },
-            problems: problems
-                .iter()
-                .map(|text| Finding::new(FindingKind::WrongReply, *text))
-                .collect(),
+        let mut result = RunResult {
             stable_latency: Some(Quantiles::default()),
             ..RunResult::new(&options, counts, Verdict::default())
+        };
+        for text in problems {
+            result.plant(Finding::new(FindingKind::WrongReply, *text));
         }
+        result
     }
 
     /// The `:workload` entry for a run without a history.

@@ -52,7 +52,7 @@ impl ExplainedRun {
 
         // The other findings and the warnings assume that the run was complete.
         let (problems, warnings) = if is_aborted {
-            let reasons = self.problems.iter().map(|it| it.text.clone());
+            let reasons = self.problems().iter().map(|it| it.text.clone());
             (reasons.collect(), Vec::new())
         } else {
             (self.problem_texts(), self.warnings())
@@ -105,7 +105,10 @@ impl ExplainedRun {
             ("warnings", strings(&warnings)),
             ("stricter", strings(&stricter)),
             ("aborted", Json::Bool(is_aborted)),
-            ("decided", Json::Bool(self.validity != Validity::Undecided)),
+            (
+                "decided",
+                Json::Bool(self.validity() != Validity::Undecided),
+            ),
             ("disorders", self.violations_json()),
             ("verdict", string(verdict)),
         ])

@@ -223,7 +223,7 @@ mod tests {
             (FindingKind::HighLatency, true),
         ] {
             let mut run = stalled(150, 80, Verdict::default());
-            run.result.problems.push(Finding::new(kind, "a problem"));
+            run.result.plant(Finding::new(kind, "a problem"));
             assert_eq!(run.outcome(), Outcome::Fail);
             assert_eq!(run.stall_warning().is_some(), has_warning, "{kind:?}");
         }

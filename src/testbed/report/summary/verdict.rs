@@ -284,7 +284,6 @@ impl ExplainedRun {
 mod tests {
     use super::*;
     use crate::cli::run_options;
-    use crate::run::evidence;
     use crate::run::result::{Counts, Finding, RunResult};
     use crate::test_text::Text;
     use crate::workloads::{FindingKind, Verdict};
@@ -297,7 +296,7 @@ mod tests {
         };
         let options = run_options("workload echo --strict");
         let mut result = RunResult::new(&options, counts, Verdict::default());
-        evidence::require(&mut result);
+        result.require_evidence();
 
         let text = ExplainedRun::from(result).text();
         text.assert_contains("FAIL: n0 was ignored\n");

@@ -267,7 +267,7 @@ impl Run {
             Ok(result) if result.passes() => (Pass, result.text()),
             // The report omits problems already explained by a cause.
             Ok(result) => {
-                let problems = result.problems.iter();
+                let problems = result.problems().iter();
                 let problems = problems.map(|problem| format!("problem: {}\n", problem.text));
                 (Fail, problems.collect::<String>() + &result.text())
             }

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use hubcast::workload_name::Name;
 
-use crate::explain::causes::replay::{find_operation, replay};
 use crate::recording::reader::{Files, Recorded};
+use crate::recording::replay::{find_operation, replay};
 use crate::run::options::Options;
 use crate::run::result::RunResult;
 use crate::workloads::transactions::Consistency;

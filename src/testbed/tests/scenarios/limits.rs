@@ -88,7 +88,7 @@ fn a_high_maximum_is_explained_by_the_slowest_values() {
 fn run_without_final_reads(edit: impl FnOnce(&mut RunResult)) -> ExplainedRun {
     run_edited("--bin flood", |result| {
         let timeouts = Finding::new(FindingKind::NoFinalReply, "no final read succeeded");
-        result.problems.push(timeouts);
+        result.plant(timeouts);
         edit(result);
     })
 }
@@ -177,7 +177,7 @@ fn a_starved_testbed_excuses_no_busy_node_and_no_lost_value() {
     let busy = run_with_stalls(0, 50, |result| result.counts.cpu = Some(cpu_usage(1)));
     let lossy = run_with_stalls(0, 50, |result| {
         let lost = Finding::new(FindingKind::MissingData, "a value was lost");
-        result.problems.push(lost);
+        result.plant(lost);
     });
     assert_eq!([busy.outcome(), lossy.outcome()], [Outcome::Fail; 2]);
 }
@@ -234,7 +234,9 @@ fn an_overload_fails_no_run_and_hides_no_wrong_reply() {
         run_edited("--bin flood", |result| {
             result.options.job = Job::Test;
             result.counts.overload = Duration::from_secs(5);
-            result.problems.extend(problem);
+            if let Some(problem) = problem {
+                result.plant(problem);
+            }
         })
     };
 

@@ -202,7 +202,7 @@ fn test_command_picks_distinct_seeds_that_separate_nodes() {
         let runs: Vec<Options> = (0..8).map(|index| options.nth_run(index)).collect();
         assert!(runs.is_sorted_by(|a, b| a.seed < b.seed));
         for run in runs {
-            let validity = run_send_once(&run).validity;
+            let validity = run_send_once(&run).validity();
             assert_eq!(
                 validity,
                 Validity::NotValid,

@@ -8,6 +8,7 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::{self, Cause, Explanation, ending};
 use crate::nodes::diagnosis::Diagnosis;
 use crate::recording::reader::{Files, Operation, Recorded};
+use crate::recording::story_end;
 use crate::report::summary::Layout;
 use crate::run::result::{Outcome, Ranking};
 use crate::story::Subject;
@@ -250,7 +251,7 @@ fn find_warnings(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> 
             .or_else(|| result.describe_uncaught_exception());
         warn(signature.unwrap_or(story.name.into()), logged);
         warn("flood".into(), result.describe_flood());
-        warn("stale commit".into(), ending::find_stale_commit(run));
+        warn("stale commit".into(), story_end::find_stale_commit(run));
         warn("failed read".into(), ending::find_failed_read(run));
     }
     warnings
@@ -262,7 +263,7 @@ fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> S
     if ranking.has(FindingKind::WrongReply) {
         return Symptom::WrongReply;
     }
-    if ending::has_wrong_read(run) {
+    if story_end::has_wrong_read(run) {
         return if ending::may_be_late(run) {
             Symptom::Incomplete
         } else {

@@ -30,9 +30,9 @@ use std::time::Duration;
 use hubcast::json::Json;
 
 use super::fields::{Carriers, Item, Read, find_carriers};
-use super::replay::replay;
 use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
 use crate::recording::reader::{Message, Operation, Party, Recorded};
+use crate::recording::replay::replay;
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
 use backlog::Handovers;

@@ -20,8 +20,8 @@ use hubcast::json::Json;
 use super::trace::Hop;
 use super::{Spread, Values};
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::causes::timeline::{Focus, describe_fields};
 use crate::explain::causes::{Explanation, LaneMark};
+use crate::recording::body_text::{Keep, describe_fields};
 use crate::recording::reader::{Message, Passage, Recorded};
 use crate::support::words::{list, plural, seconds};
 use crate::world::network::{MessageFault, Timing};
@@ -121,7 +121,7 @@ fn quote(message: &Message<'_>) -> String {
         fields.retain(|(name, _)| !(has_label && ["incarnation", "yours"].contains(&&**name)));
         fields.sort_by(|one, other| one.0.cmp(&other.0));
     }
-    let fields = describe_fields(&body, &Focus::default());
+    let fields = describe_fields(&body, Keep::default());
     format!("`{}`{fields}", message.kind())
 }
 

@@ -6,9 +6,9 @@ use hubcast::time::Instant;
 use super::sample::{READ, Sample};
 use super::{SENT_ONCE, conclusion, explanation, files};
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::causes::timeline::{Focus, describe_fields, shorten_json};
 use crate::explain::causes::wire::Wire;
 use crate::explain::causes::{LaneMark, broken_rule, explain};
+use crate::recording::body_text::{Keep, describe_fields, shorten_json};
 use crate::support::words::join;
 use crate::test_text::Text;
 use crate::workloads::{AnomalyKind, Place, Problems, Rule};
@@ -244,9 +244,9 @@ fn only_the_full_nodes_mark_for_late_items_is_named() {
     ] {
         let body = format!(r#"{{"type":"delta",{fields}}}"#);
         let body = Json::parse(body.as_bytes()).unwrap();
-        describe_fields(&body, &Focus::default()).assert_contains(shown);
+        describe_fields(&body, Keep::default()).assert_contains(shown);
 
         let (_, value) = shown.split_once('=').unwrap();
-        shorten_json(&body, &Focus::default()).assert_contains(&format!(":{value}"));
+        shorten_json(&body, Keep::default()).assert_contains(&format!(":{value}"));
     }
 }

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 
-use super::body::{has_number, mentions};
 use super::{Exchanges, Focus, key_of};
+use crate::recording::body_text::{has_number, mentions};
 use crate::recording::reader::{Message, Operation, Party, content};
 
 /// How long after its reply a node's messages still count as part of an operation.

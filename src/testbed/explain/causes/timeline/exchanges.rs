@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::body::clip;
 use super::ledger::Ledger;
+use crate::recording::body_text::clip;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded};
 use crate::support::words::{join, list};
 use crate::workloads::Mark;

@@ -10,9 +10,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::body::mentions;
 use super::candidates::{Candidate, Kind, drop_middle, find_candidates};
 use super::{Exchanges, Focus, Key, MAX_MESSAGES, key_of};
+use crate::recording::body_text::mentions;
 use crate::recording::reader::{Operation, content};
 
 /// The minimum score for a message to get a row.

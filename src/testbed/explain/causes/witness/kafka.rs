@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
-use super::{Items, Witness, outcome, successes, unquoted};
+use super::{Items, Witness, outcome, unquoted};
 use crate::explain::causes::timeline::Exchanges;
-use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Recorded};
+use crate::recording::story_end::{find_missed_commit, read_entries};
 use crate::story::KEY;
 use crate::support::words::{duration, plural};
 use crate::workloads::{AnomalyKind, Contradiction, Problems};
@@ -24,47 +24,6 @@ pub struct Logs<'a> {
     sends: BTreeMap<String, Vec<&'a Operation<'a>>>,
     /// Each message's first contradiction, ordered by [`rank`].
     anomalies: BTreeMap<String, Contradiction>,
-}
-
-/// The offsets and messages that a poll returned, by key.
-pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(i64, i64)>> {
-    poll.answer
-        .get("msgs")
-        .and_then(Json::as_object)
-        .unwrap_or_default()
-        .iter()
-        .map(|(key, entries)| {
-            let entries = entries.as_array().unwrap_or_default().iter();
-            (&**key, entries.filter_map(read_pair).collect())
-        })
-        .collect()
-}
-
-/// Finds the first `list_committed_offsets` in a story that misses an earlier commit.
-/// `are_compared` selects which pairs of nodes to check. Returns the offset, the commit and the
-/// list.
-pub fn find_missed_commit<'a>(
-    run: &'a Recorded<'a>,
-    are_compared: impl Fn(Option<usize>, Option<usize>) -> bool,
-) -> Option<(i64, [&'a Operation<'a>; 2])> {
-    let commits: Vec<_> = successes(run, "commit_offsets")
-        .filter_map(|commit| {
-            let offset = commit.request.get("offsets")?.get(KEY)?.as_int()?;
-            Some((offset, commit))
-        })
-        .collect();
-
-    successes(run, "list_committed_offsets").find_map(|list| {
-        // An offset that does not fit in an `i64` is an invented commit, not a missed one.
-        let listed = match list.answer.get("listed")?.get(KEY) {
-            Some(offset) => Some(offset.as_int()?),
-            None => None,
-        };
-        commits.iter().rev().find_map(|&(offset, commit)| {
-            let is_missed = commit.ended < Some(list.begun) && listed < Some(offset);
-            (is_missed && are_compared(commit.node, list.node)).then_some((offset, [commit, list]))
-        })
-    })
 }
 
 fn message_of(send: &Operation<'_>) -> Option<i64> {
@@ -164,7 +123,7 @@ impl<'a> Logs<'a> {
     /// returned the message, and a node's last poll if it asked for the message but missed it.
     fn follow(&self, title: String, key: &str, send: &'a Operation<'a>) -> Witness<'a> {
         let history = &self.run.operations;
-        let polls = || successes(self.run, "poll");
+        let polls = || self.run.successes("poll");
         let mut operations = vec![send];
         let mut summary = outcome(self.run, send);
 

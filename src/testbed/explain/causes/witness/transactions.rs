@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::{Items, Witness, outcome};
-use crate::explain::causes::replay::replay;
 use crate::explain::causes::timeline::{Exchanges, Focus};
 use crate::recording::reader::{Operation, Recorded};
+use crate::recording::replay::replay;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::transactions::models::Cycle;
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, entry};

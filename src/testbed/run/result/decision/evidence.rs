@@ -5,8 +5,10 @@
 //! `crash` and any run with `--strict` fail instead. So does `workload` if no read was checked, or
 //! the final state of some node is unknown.
 
-use super::options::{Job, Options};
-use super::result::{Finding, RunResult, Validity, add_unusable_replies, deciding, find_silence};
+use super::Decision;
+use crate::run::options::{Job, Options};
+use crate::run::result::findings::{add_unusable_replies, find_silence};
+use crate::run::result::{Finding, RunResult, Validity, deciding};
 use crate::support::words::list;
 use crate::workloads::{Failures, FindingKind, Role, entry};
 use crate::world::nemesis::FaultType;
@@ -16,11 +18,11 @@ const MAX_DROPPED: f64 = 0.01;
 
 /// Fails a valid run that has *gaps* in its evidence, such as a node that never replied to a final
 /// read. Commands that keep Maelstrom's verdict only warn of them.
-pub fn require(result: &mut RunResult) {
+pub(super) fn require(result: &mut RunResult) {
     let options = &result.options;
     // A story is exempt, because its script says what the run must show.
     let is_scripted = !options.load.steps.is_empty();
-    if result.validity != Validity::Valid || is_scripted {
+    if result.validity() != Validity::Valid || is_scripted {
         return;
     }
 
@@ -86,9 +88,11 @@ fn fail_for_gaps(result: &mut RunResult, mut gaps: Vec<Finding>) {
     // Unusable replies may be the reason for the gaps.
     add_unusable_replies(&mut gaps, &result.counts, &result.verdict);
 
-    result.validity = Validity::NotValid;
-    result.lacks_evidence = true;
-    result.problems = gaps;
+    result.decision = Decision {
+        validity: Validity::NotValid,
+        lacks_evidence: true,
+        problems: gaps,
+    };
 }
 
 /// Reports nodes whose final state was never checked.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
-use crate::recording::reader::{Completion, Operation, Recorded};
+use super::reader::{Completion, Operation, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Boundary, KeyDistribution, Kind, Load, Mark, OperationId, Verdict};
 

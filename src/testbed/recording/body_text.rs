@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 
 use hubcast::json::Json;
 
-use super::Focus;
-use crate::explain::causes::known_format::name_late_mark;
+use crate::recording::known_format::name_late_mark;
 use crate::recording::reader::content;
 use crate::support::words::shorten_to;
 
@@ -19,8 +18,17 @@ const MAX_FIELDS: usize = 160;
 /// How many levels of a long value are shown, if they fit.
 const MAX_DEPTH: usize = 3;
 
-/// How many members of a long object are shown, if none is in focus.
+/// How many members of a long object are shown, if none is to be kept.
 const MAX_MEMBERS: usize = 5;
+
+/// The parts of a body to keep when it is shortened.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Keep<'a> {
+    /// The members with these names.
+    pub keys: &'a [String],
+    /// The elements that [mention](mentions) one of these.
+    pub values: &'a [String],
+}
 
 /// The numbers in a string, ignoring node names such as `n1`.
 fn numbers(text: &str) -> impl Iterator<Item = &str> {
@@ -57,10 +65,10 @@ pub fn mentions(value: &Json<'_>, words: &[String]) -> bool {
 
 /// The fields of a body as ` name=value`, with long values shortened, and dots for the fields that
 /// do not fit.
-pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
+pub fn describe_fields(body: &Json<'_>, keep: Keep<'_>) -> String {
     let mut fields = String::new();
     for (name, value) in content(body) {
-        let field = format!(" {}={}", clip(name), shorten_json(value, focus));
+        let field = format!(" {}={}", clip(name), shorten_json(value, keep));
         let field = name_late_mark(body, field, " waited=");
         if !fields.is_empty() && fields.len() + field.len() > MAX_FIELDS {
             return fields + " ...";
@@ -76,17 +84,17 @@ pub fn clip(text: &str) -> String {
 }
 
 /// Shortens a long value, omitting only whole elements, so that its brackets still match.
-pub fn shorten_json(value: &Json<'_>, focus: &Focus<'_>) -> String {
+pub fn shorten_json(value: &Json<'_>, keep: Keep<'_>) -> String {
     (0..=MAX_DEPTH)
         .rev()
-        .map(|depth| name_late_mark(value, shorten(value, focus, depth), r#""waited":"#))
+        .map(|depth| name_late_mark(value, shorten(value, keep, depth), r#""waited":"#))
         .find(|text| text.len() <= MAX_FIELDS)
         .unwrap_or("...".into())
 }
 
-/// Formats a value. If it is long, this keeps the parts in focus and a few others, down to `depth`
+/// Formats a value. If it is long, this keeps the parts in `keep` and a few others, down to `depth`
 /// levels.
-fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
+fn shorten(value: &Json<'_>, keep: Keep<'_>, depth: usize) -> String {
     let text = value.to_string();
     if text.chars().count() <= MAX_VALUE {
         return text;
@@ -95,17 +103,17 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
     match value {
         Json::Array(_) if depth == 0 => "[...]".into(),
         Json::Object(_) if depth == 0 => "{...}".into(),
-        Json::Array(elements) => shorten_array(elements, focus, depth),
-        Json::Object(members) => shorten_object(members, focus, depth),
+        Json::Array(elements) => shorten_array(elements, keep, depth),
+        Json::Object(members) => shorten_object(members, keep, depth),
         _ => clip(&text),
     }
 }
 
-/// Keeps the members that are named after a key in focus, or else the first few.
-fn shorten_object(members: &[(Cow<'_, str>, Json<'_>)], focus: &Focus<'_>, depth: usize) -> String {
+/// Keeps the members that are named after a key in `keep`, or else the first few.
+fn shorten_object(members: &[(Cow<'_, str>, Json<'_>)], keep: Keep<'_>, depth: usize) -> String {
     let mut kept = BTreeSet::new();
     for (at, (name, _)) in members.iter().enumerate() {
-        if focus.keys.iter().any(|key| key == name) {
+        if keep.keys.iter().any(|key| key == name) {
             kept.insert(at);
         }
     }
@@ -115,23 +123,23 @@ fn shorten_object(members: &[(Cow<'_, str>, Json<'_>)], focus: &Focus<'_>, depth
 
     let parts = join(members.len(), kept, |at| {
         let (name, value) = &members[at];
-        format!("\"{}\":{}", clip(name), shorten(value, focus, depth - 1))
+        format!("\"{}\":{}", clip(name), shorten(value, keep, depth - 1))
     });
     format!("{{{parts}}}")
 }
 
-/// Keeps two elements at each end, and up to three that mention a value in focus:
+/// Keeps two elements at each end, and up to three that mention a value in `keep`:
 /// `[0,1,...,42,...,4998,4999](5000 items)`.
-fn shorten_array(elements: &[Json<'_>], focus: &Focus<'_>, depth: usize) -> String {
+fn shorten_array(elements: &[Json<'_>], keep: Keep<'_>, depth: usize) -> String {
     let count = elements.len();
     let kept: BTreeSet<usize> = (0..count)
-        .filter(|&at| mentions(&elements[at], &focus.values))
+        .filter(|&at| mentions(&elements[at], keep.values))
         .take(3)
         .chain([0, 1, count.saturating_sub(2), count - 1])
         .collect();
 
     let is_complete = kept.range(..count).count() == count;
-    let parts = join(count, kept, |at| shorten(&elements[at], focus, depth - 1));
+    let parts = join(count, kept, |at| shorten(&elements[at], keep, depth - 1));
     let total = if is_complete {
         String::new()
     } else {
