@@ -132,6 +132,32 @@ fn options_unsupported_by_maelstrom_are_rejected_up_front() {
 }
 
 #[test]
+fn maelstroms_lin_kv_gets_at_most_ten_nodes() {
+    for args in ["workload lin-kv", "test -w lin-kv --node-count 11"] {
+        let refused = run_on_stub(2, "maelstrom-lin-kv", args, MAELSTROM);
+        refused.stderr.assert_contains("--node-count 10");
+    }
+    for args in [
+        "test -w lin-kv --node-count 10",
+        "test -w g-set --node-count 11",
+    ] {
+        run_on_stub(0, "maelstrom-lin-kv", args, MAELSTROM);
+    }
+}
+
+#[test]
+fn a_peer_that_maelstrom_has_not_started_is_not_called_unknown() {
+    for (dest, is_known) in [("n0", true), ("n00", false)] {
+        let error = format!(r#"Invalid dest for message {{:id 3, :src "n1", :dest "{dest}"}}"#);
+        let script = format!("echo '{error}'; exit 255");
+        let output = run_on_stub(1, "maelstrom-early", "efficient", &script).printed();
+
+        assert_eq!(output.contains("not started"), is_known, "{output}");
+        assert_eq!(output.contains("unknown"), !is_known, "{output}");
+    }
+}
+
+#[test]
 fn a_run_on_maelstrom_does_not_inherit_journals() {
     let name = "maelstrom-journals";
     // The last argument is the data directory.
@@ -428,7 +454,7 @@ fn a_signal_stops_maelstrom_and_its_nodes() {
         let pids = || fs::read_to_string(&pids).unwrap_or_default();
         wait_until(|| pids().ends_with('\n'));
         send_signal("-INT", child.id());
-        wait(child).with_status(1);
+        wait(child).with_signal(2);
         pids().split_whitespace().for_each(wait_for_exit);
     }
 }

@@ -29,7 +29,7 @@ fn terminate_run(name: &str) -> (Exited, String) {
     wait_until(|| pids().lines().count() == 3);
 
     send_signal("-TERM", child.id());
-    (wait(child).with_status(1), pids())
+    (wait(child).with_signal(15), pids())
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn interrupting_challenges_prints_no_rows_and_leaves_no_node() {
     let (exited, pids) = signal_challenges("signal-challenges", "-INT");
     pids.split_whitespace().for_each(wait_for_exit);
 
-    let stdout = exited.with_status(1).stdout;
+    let stdout = exited.with_signal(2).stdout;
     assert_eq!(
         stdout.lines().count(),
         2,
@@ -258,6 +258,10 @@ fn signal_stuck_report(name: &str, signal: &str) -> String {
     wait_until(|| dir.join("target/runs/test-echo/results.json").exists());
     send_signal(signal, process.id());
     wait_until(|| process.exit_status().unwrap().is_some());
-    assert_eq!(process.end().unwrap().code(), Some(1));
+    assert_eq!(
+        process.end().unwrap().code(),
+        None,
+        "it should die of the signal"
+    );
     read_to_string(process.pipes().2.unwrap()).unwrap()
 }

@@ -213,7 +213,7 @@ fn interrupt_torture(name: &str) -> processes::Exited {
     wait_until(|| nodes().lines().count() >= 8);
     send_signal("-INT", child.id());
 
-    let exited = wait(child).with_status(1);
+    let exited = wait(child).with_signal(2);
     nodes().lines().for_each(wait_for_exit);
     exited
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::full_node::simulation::Simulation;
 use crate::nodes::program::Kind;
+use crate::nodes::tested::TestedNode;
 use crate::nodes::{built_in, signals};
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
@@ -15,7 +16,7 @@ use crate::support::failure::Failure;
 ///
 /// # Errors
 ///
-/// [`Failure`] if hubcast rejects the node options, a log cannot be created or the star cannot be
+/// [`Failure`] if hubcast rejects the node options, a log cannot be created or the node cannot be
 /// simulated, and as for [`run`].
 pub fn run_virtual(
     options: &Options,
@@ -23,24 +24,38 @@ pub fn run_virtual(
     dir: Option<&Path>,
     progress: ProgressLine,
 ) -> Result<FinishedRun, Failure> {
-    let count = options.nodes.count;
-    let small_nodes = match options.nodes.bin.program() {
-        Some(flood) if flood.kind == Kind::Flood => Some(built_in::start_floods(count)),
-        Some(star) if star.is_star() => Some(built_in::start_stars(
-            star.stepper()?,
+    // Ctrl-C also ends the stars' processes, which is not their fault.
+    let ended = simulate(options, recording, dir, progress);
+    ended.or_else(|failure| signals::check_for_signal().and(Err(failure)))
+}
+
+fn simulate(
+    options: &Options,
+    recording: Recording,
+    dir: Option<&Path>,
+    progress: ProgressLine,
+) -> Result<FinishedRun, Failure> {
+    let program = match &options.nodes.bin {
+        TestedNode::Program(program) => program,
+        TestedNode::Full => {
+            let mut nodes = Simulation::for_run(options, recording.has_values, dir)?;
+            return run(options, &mut nodes, recording, progress);
+        }
+    };
+
+    let mut nodes = match program.kind {
+        Kind::Flood => built_in::start_floods(options.nodes.count),
+        Kind::Star => built_in::start_stars(
+            program.stepper()?,
             options.node_ids(),
             options.program_args(),
             options.seed,
             dir,
-        )?),
-        _ => None,
+        )?,
+        Kind::Hubcast | Kind::External => {
+            let name = program.display();
+            return Err(Failure::usage(format!("cannot simulate {name}")));
+        }
     };
-    if let Some(mut nodes) = small_nodes {
-        // Ctrl-C also ends the stars' processes, which is not their fault.
-        let ended = run(options, &mut nodes, recording, progress);
-        return ended.or_else(|failure| signals::check_for_signal().and(Err(failure)));
-    }
-
-    let mut nodes = Simulation::for_run(options, recording.has_values, dir)?;
     run(options, &mut nodes, recording, progress)
 }

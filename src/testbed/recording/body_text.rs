@@ -21,13 +21,33 @@ const MAX_DEPTH: usize = 3;
 /// How many members of a long object are shown, if none is to be kept.
 const MAX_MEMBERS: usize = 5;
 
+/// How many steps of a long transaction are kept for their keys.
+const MAX_STEPS: usize = 4;
+
 /// The parts of a body to keep when it is shortened.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Keep<'a> {
-    /// The members with these names.
+    /// The members with these names, and a transaction's steps on these keys.
     pub keys: &'a [String],
     /// The elements that [mention](mentions) one of these.
     pub values: &'a [String],
+}
+
+/// How much of a long value is shown.
+#[derive(Clone, Copy)]
+struct Detail {
+    /// The number of levels.
+    depth: usize,
+    /// Whether a transaction shows its first and last steps, beside those that must be kept.
+    has_ends: bool,
+}
+
+impl Detail {
+    /// The detail of the next level.
+    fn inner(self) -> Detail {
+        let depth = self.depth - 1;
+        Detail { depth, ..self }
+    }
 }
 
 /// The numbers in a string, ignoring node names such as `n1`.
@@ -85,32 +105,32 @@ pub fn clip(text: &str) -> String {
 
 /// Shortens a long value, omitting only whole elements, so that its brackets still match.
 pub fn shorten_json(value: &Json<'_>, keep: Keep<'_>) -> String {
-    (0..=MAX_DEPTH)
-        .rev()
-        .map(|depth| name_late_mark(value, shorten(value, keep, depth), r#""waited":"#))
+    let depths = (0..=MAX_DEPTH).rev();
+    depths
+        .flat_map(|depth| [true, false].map(|has_ends| Detail { depth, has_ends }))
+        .map(|detail| name_late_mark(value, shorten(value, keep, detail), r#""waited":"#))
         .find(|text| text.len() <= MAX_FIELDS)
         .unwrap_or("...".into())
 }
 
-/// Formats a value. If it is long, this keeps the parts in `keep` and a few others, down to `depth`
-/// levels.
-fn shorten(value: &Json<'_>, keep: Keep<'_>, depth: usize) -> String {
+/// Formats a value. If it is long, this keeps the parts in `keep` and a few others.
+fn shorten(value: &Json<'_>, keep: Keep<'_>, detail: Detail) -> String {
     let text = value.to_string();
     if text.chars().count() <= MAX_VALUE {
         return text;
     }
 
     match value {
-        Json::Array(_) if depth == 0 => "[...]".into(),
-        Json::Object(_) if depth == 0 => "{...}".into(),
-        Json::Array(elements) => shorten_array(elements, keep, depth),
-        Json::Object(members) => shorten_object(members, keep, depth),
+        Json::Array(_) if detail.depth == 0 => "[...]".into(),
+        Json::Object(_) if detail.depth == 0 => "{...}".into(),
+        Json::Array(elements) => shorten_array(elements, keep, detail),
+        Json::Object(members) => shorten_object(members, keep, detail),
         _ => clip(&text),
     }
 }
 
 /// Keeps the members that are named after a key in `keep`, or else the first few.
-fn shorten_object(members: &[(Cow<'_, str>, Json<'_>)], keep: Keep<'_>, depth: usize) -> String {
+fn shorten_object(members: &[(Cow<'_, str>, Json<'_>)], keep: Keep<'_>, detail: Detail) -> String {
     let mut kept = BTreeSet::new();
     for (at, (name, _)) in members.iter().enumerate() {
         if keep.keys.iter().any(|key| key == name) {
@@ -123,29 +143,42 @@ fn shorten_object(members: &[(Cow<'_, str>, Json<'_>)], keep: Keep<'_>, depth: u
 
     let parts = join(members.len(), kept, |at| {
         let (name, value) = &members[at];
-        format!("\"{}\":{}", clip(name), shorten(value, keep, depth - 1))
+        format!(
+            "\"{}\":{}",
+            clip(name),
+            shorten(value, keep, detail.inner())
+        )
     });
     format!("{{{parts}}}")
 }
 
-/// Keeps two elements at each end, and up to three that mention a value in `keep`:
+/// Keeps the steps on the keys in `keep`, two elements at each end, and up to three that mention a value in `keep`:
 /// `[0,1,...,42,...,4998,4999](5000 items)`.
-fn shorten_array(elements: &[Json<'_>], keep: Keep<'_>, depth: usize) -> String {
+fn shorten_array(elements: &[Json<'_>], keep: Keep<'_>, detail: Detail) -> String {
     let count = elements.len();
-    let kept: BTreeSet<usize> = (0..count)
-        .filter(|&at| mentions(&elements[at], keep.values))
-        .take(3)
-        .chain([0, 1, count.saturating_sub(2), count - 1])
-        .collect();
+    let steps = (0..count).filter(|&at| is_step_on(&elements[at], keep.keys));
+    let mut kept = BTreeSet::from_iter(steps.take(MAX_STEPS));
+    if kept.is_empty() || detail.has_ends {
+        let mentioned = (0..count).filter(|&at| mentions(&elements[at], keep.values));
+        kept.extend(mentioned.take(3));
+        kept.extend([0, 1, count.saturating_sub(2), count - 1]);
+    }
 
     let is_complete = kept.range(..count).count() == count;
-    let parts = join(count, kept, |at| shorten(&elements[at], keep, depth - 1));
+    let parts = join(count, kept, |at| {
+        shorten(&elements[at], keep, detail.inner())
+    });
     let total = if is_complete {
         String::new()
     } else {
         format!("({count} items)")
     };
     format!("[{parts}]{total}")
+}
+
+/// Whether a value is a transaction's step on one of these keys, such as `["r",5,null]`.
+fn is_step_on(value: &Json<'_>, keys: &[String]) -> bool {
+    matches!(value.as_array(), Some([Json::String(_), key, _]) if keys.contains(&key.to_string()))
 }
 
 /// Joins the `kept` parts with commas, and replaces the rest with dots.

@@ -4,8 +4,8 @@
 //! [contradictions](crate::workloads::Problems::contradictions) point to recorded operations and
 //! the messages between them.
 //!
-//! The history does not say which `kafka` polls are final, so the testbed's extra rules cannot be
-//! fully checked. Maelstrom's can.
+//! The history lacks the extra requests, so the testbed's own rules cannot be fully checked.
+//! Maelstrom's can.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
     if run.is_story {
         load.disable_follow_ups();
     }
-    let final_reads = find_final_reads(run, load.as_ref());
+    let unmarked_reads = find_unmarked_final_reads(run, load.as_ref());
 
     // Operations overlap, and the checker must see them begin and end in the original order.
     let mut open: BTreeMap<usize, workloads::Operation> = BTreeMap::new();
@@ -48,7 +48,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
                 complete(load.as_mut(), recorded, operation);
             }
         } else if let Some(mut operation) = rebuild_request(load.as_mut(), run, recorded) {
-            operation.is_final = final_reads.get(&recorded.client) == Some(&index);
+            operation.is_final |= unmarked_reads.get(&recorded.client) == Some(&index);
             load.handle_begin(&operation);
             open.insert(index, operation);
         } else if recorded.outcome == Completion::Unknown {
@@ -84,6 +84,7 @@ fn rebuild_request(
     Some(workloads::Operation {
         client: recorded.client,
         node: run.nodes[recorded.node?].clone(),
+        is_final: recorded.is_final,
         begun: recorded.begun,
         ..operation
     })
@@ -124,9 +125,10 @@ fn rebuild_reply(load: &dyn Load, kind: Kind, recorded: &Operation<'_>) -> Json<
     Json::Object(field.into_iter().collect())
 }
 
-/// Finds each client's final read, if any: a last read that starts after all load has ended.
-fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usize> {
-    if !load.profile().has_final_phase {
+/// Finds each client's final read in an old recording, which marks none: a last read that starts
+/// after all load has ended.
+fn find_unmarked_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usize> {
+    if !load.profile().has_final_phase || run.operations.iter().any(|it| it.is_final) {
         return BTreeMap::new();
     }
     let mut last: BTreeMap<usize, usize> = run

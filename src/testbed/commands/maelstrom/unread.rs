@@ -23,7 +23,7 @@ enum Reason<'a> {
     /// A message to a client that was closed although no operation had an unknown outcome, such as
     /// the client of `init`.
     WrongClient,
-    /// A message to an unknown destination that is not a client.
+    /// A message to a name that is not a client's, and that Maelstrom did not know at the time.
     UnknownDestination(&'a str),
     /// A line that is not JSON, or not a message.
     MalformedLine,
@@ -61,6 +61,11 @@ impl<'a> Reason<'a> {
             Reason::WrongClient => "a reply to a client that was gone (Invalid dest), although \
                                     none had timed out: send each reply to its request's src"
                 .into(),
+            Reason::UnknownDestination(name) if nodes.iter().any(|node| node == name) => format!(
+                "a message to {name}, which Maelstrom had not started yet (Invalid dest): send \
+                 nothing to other nodes in the first second after init, unless a request or a peer \
+                 has reached the node"
+            ),
             Reason::UnknownDestination(name) => {
                 let (name, cluster) = (abridge(name), describe_cluster(nodes));
                 format!(

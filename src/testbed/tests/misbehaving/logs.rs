@@ -1,5 +1,7 @@
 //! `kafka` nodes that lose messages or committed offsets, or return wrong logs.
 
+use std::time::Duration;
+
 use hubcast::json::Json;
 
 use super::Bug::{Receives, Sends, Sets};
@@ -158,9 +160,28 @@ const CASES: &[Case] = &[
                 "at the end of the run, n* listed no",
                 "Maelstrom would accept",
             ]),
+            maelstrom(ALL, "workload kafka --rate 100 --concurrency 2")
+                .fails_with(&["at the end of the run, n* listed no"]),
             maelstrom("n1", "test -w kafka --rate 400")
                 .passes_with(&["this run fails: n1 listed no committed offset for key"])
                 .slow(),
+        ],
+    },
+    Case {
+        behaviour: "exits when it is asked for its commits at the very end",
+        bug: Receives(&["list_committed_offsets"], |request| {
+            request.deliver_unless(request.age > Duration::from_secs(2), Effect::Exit)
+        }),
+        runs: &[
+            maelstrom("n1", KAFKA).fails_with(&["n1 died after the final reads"]),
+            maelstrom("n1", "test -w kafka").passes_with(&["n1 died after the final reads"]),
+        ],
+    },
+    Case {
+        behaviour: "exits at a commit, but never gets one from a client",
+        bug: Receives(&["commit_offsets"], |_| Effect::Exit),
+        runs: &[
+            maelstrom("n4", "workload kafka --rate 100 --concurrency 2").passes_with(&["!died"])
         ],
     },
     Case {

@@ -2,8 +2,6 @@
 
 use std::path::Path;
 
-use hubcast::workload_name::Name;
-
 use crate::recording::reader::{Files, Recorded};
 use crate::recording::replay::{find_operation, replay};
 use crate::run::options::Options;
@@ -36,10 +34,6 @@ fn contradictions<'a>(
 
 /// Compares a run's verdict with the one from replaying its recording in `dir`.
 pub fn check_recording(options: &Options, result: &RunResult, dir: &Path) {
-    // The history doesn't mark which transactions are a strict run's final reads.
-    if options.is_strict() && matches!(options.workload, Name::Txn | Name::TxnListAppend) {
-        return;
-    }
     let files = Files::read(dir).unwrap();
     let run = files.parse();
     let models = options.consistency().unwrap_or(Consistency::READ_COMMITTED);

@@ -1,17 +1,26 @@
 //! `txn-rw-register` nodes that expose partial transactions, or store nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use hubcast::json::Json;
 
 use super::Bug::{Sends, Sets, Stateful};
 use super::{ALL, Case, Effect, Message, StatefulBug, check, check_slow, maelstrom, strict};
+use super::{Bug, MisbehavingNode, run_nodes};
+use crate::cli::run_options;
+use crate::nodes::sans_io::Node;
+use crate::run::options::node_config;
+use crate::tests::words;
 
 /// A run with enough transactions for some to write to a key twice.
 const BUSY_RUN: &str = "workload txn-rw-register --rate 400 --time-limit 3";
 
 const SERIAL_RUN: &str =
     "workload txn-rw-register --node-count 1 --consistency-models strict-serializable";
+
+/// The load has ended by then, and the final reads have not begun.
+const LOAD: Duration = Duration::from_millis(1500);
 
 const CASES: &[Case] = &[
     Case {
@@ -126,6 +135,28 @@ const CASES: &[Case] = &[
             .fails_with(&["none of its peers' writes"])],
     },
     Case {
+        behaviour: "forgets a key that the load no longer reads",
+        bug: Sends(&["txn_ok"], |reply| {
+            change_reads(reply, 2, Json::Null, |key| key == 9 && reply.age > LOAD)
+        }),
+        runs: &[
+            maelstrom(ALL, "workload txn-rw-register --node-count 1").fails_with(&[
+                "n0 acknowledged T* no final read has a value for key 9",
+                "c* -> n0  txn txn=*[\"w\",9,",
+                "n0 -> c*  txn_ok txn=*[\"r\",9,null]",
+                "trace: * T",
+            ]),
+            maelstrom(
+                ALL,
+                "workload txn-list-append --node-count 1 --consistency-models read-uncommitted",
+            )
+            .fails_with(&["no final read has a value for key 9"]),
+            // The other nodes still have it.
+            maelstrom("n1", "workload txn-rw-register").passes(),
+            maelstrom(ALL, "test -w txn-rw-register --node-count 1").passes(),
+        ],
+    },
+    Case {
         behaviour: "stores nothing",
         bug: Sends(&["txn_ok"], |reply| {
             change_reads(reply, 2, Json::Null, |_| true)
@@ -151,6 +182,25 @@ fn a_partly_visible_transaction_fails() {
 #[ignore = "slow: ./run.sh test-long"]
 fn partial_transactions_get_the_expected_verdicts_in_busy_runs() {
     check_slow(CASES);
+}
+
+#[test]
+fn the_final_reads_change_no_figure() {
+    let figures = |command: &str| {
+        let line =
+            format!("{command} --bin ./node --node-count 2 --latency 5 --rate 100 --time-limit 1");
+        let config = node_config(&words("--workload txn-list-append")).unwrap();
+        let start = move || -> Box<dyn Node> {
+            Box::new(MisbehavingNode::new(config.clone(), &Bug::None, ALL))
+        };
+        let run = run_nodes(&run_options(&line), start).unwrap();
+        let has_final_reads = run.verdict.final_readers.is_some();
+        (has_final_reads, run.counts.ops, run.messages_per_op)
+    };
+
+    let (has_final_reads, ops, messages) = figures("test -w txn-list-append");
+    assert!(!has_final_reads && ops > 0);
+    assert_eq!(figures("workload txn-list-append"), (true, ops, messages));
 }
 
 /// Replaces one element of each step that reads a chosen key.

@@ -2,7 +2,7 @@
 //!
 //! They only use faults that occur in the challenges: no kills, no duplicates, and no latency
 //! above 100 ms. Kafka's challenges have no partitions, so its stories have no faults at all.
-//! Each story leaves the nodes a second after `init` to warm up.
+//! Only the `warm` values come at once: each story leaves the nodes a second before its steps.
 //!
 //! A correct node may acknowledge nothing during a fault, and a story without any acknowledged
 //! write fails. So each begins with a write, at least 2 s before its fault. That is enough for a

@@ -67,7 +67,7 @@ impl Violations {
 }
 
 /// Each step's key, and the value it writes or appends, if any.
-fn steps<'a>(operation: &'a Operation<'_>) -> impl Iterator<Item = (i64, Option<i64>)> + 'a {
+pub fn steps<'a>(operation: &'a Operation<'_>) -> impl Iterator<Item = (i64, Option<i64>)> + 'a {
     operation
         .request
         .get("txn")
