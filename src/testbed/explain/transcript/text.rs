@@ -1,6 +1,7 @@
 //! The heading, rows and summary of a transcript, which are the same for every node program.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::{Transcript, spaced};
 use crate::explain::causes::diagram::{self, MAX_LANES, Sentence};
@@ -31,8 +32,8 @@ pub fn describe_roles(story: &Story) -> String {
 }
 
 /// The row that names the lanes, and says how the nodes are set up.
-pub fn heading(story: &Story, setup: &str) -> String {
-    let words = format!("{setup}; latency {} ms", story.latency.as_millis());
+pub fn heading(story: &Story, setup: &str, latency: Duration) -> String {
+    let words = format!("{setup}; latency {} ms", latency.as_millis());
 
     let lanes = if has_lanes(story) { story.nodes } else { 0 };
     let names: Vec<String> = (0..lanes).map(wire::name).collect();

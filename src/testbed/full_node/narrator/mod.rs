@@ -232,7 +232,8 @@ impl Tracer<'_> {
         if text::has_lanes(self.story) {
             self.transcript.text = LEGEND.lines().map(terminal::fill).collect();
         }
-        self.transcript.text += &text::heading(self.story, &text::describe_roles(self.story));
+        let roles = text::describe_roles(self.story);
+        self.transcript.text += &text::heading(self.story, &roles, self.story.latency);
     }
 
     /// Adds the closing summary: why the run ended and which values each node has.

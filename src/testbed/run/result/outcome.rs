@@ -106,9 +106,10 @@ impl RunResult {
         ranking.outcome() == Outcome::Fail || ranking.is_spoilt_by_stalls()
     }
 
-    /// Whether the run is a test. A story without expectations is only shown.
+    /// Whether the run is a test. A story without expectations is only shown, if the nodes can
+    /// serve it.
     pub fn has_verdict(&self) -> bool {
-        self.options.rules.story.as_ref().is_none_or(Story::is_test)
+        self.options.rules.story.as_ref().is_none_or(Story::is_test) || self.is_unsupported()
     }
 
     /// Whether the run exits with 0: it passes, or is no test.

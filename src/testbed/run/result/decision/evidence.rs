@@ -89,9 +89,8 @@ fn fail_for_gaps(result: &mut RunResult, mut gaps: Vec<Finding>) {
     add_unusable_replies(&mut gaps, &result.counts, &result.verdict);
 
     result.decision = Decision {
-        validity: Validity::NotValid,
         lacks_evidence: true,
-        problems: gaps,
+        ..Decision::new(Validity::NotValid, gaps)
     };
 }
 

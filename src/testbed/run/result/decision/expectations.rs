@@ -7,6 +7,7 @@ use std::path::Path;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
+use super::Decision;
 use crate::recording::body_text::{Keep, shorten_json};
 use crate::recording::reader::{Completion, Files, Message, Operation, Recorded};
 use crate::recording::story_end::{find_hang, find_missing, find_stale_commit, is_down};
@@ -17,8 +18,11 @@ use crate::support::failure::Failure;
 use crate::support::words::{list, plural, seconds, was_or_were};
 use crate::workloads::{AnomalyKind, FindingKind, Role, Verdict};
 
-/// The codes of Maelstrom's errors `not-supported` and `malformed-request`.
-const NOT_UNDERSTOOD: [i64; 2] = [10, 12];
+/// The code of Maelstrom's error `not-supported`.
+const NOT_SUPPORTED: i64 = 10;
+
+/// That, and the code of `malformed-request`.
+const NOT_UNDERSTOOD: [i64; 2] = [NOT_SUPPORTED, 12];
 
 /// Discards what the `kafka` checker says about offsets if the story sends a message twice, because
 /// that checker assumes that no message is.
@@ -39,7 +43,7 @@ pub(super) fn allow_for_duplicates(story: &Story, verdict: &mut Verdict) {
     verdict.warnings.push(warning.into());
 }
 
-/// Checks what the story expects, in the recording in `dir`.
+/// Checks that the nodes serve the story, and do what it expects, in the recording in `dir`.
 ///
 /// If that is cut or gone, only the workload's checker has seen the whole run. It demands less than
 /// `expect all`, so it can fail such a story, but not pass it.
@@ -56,6 +60,16 @@ pub(super) fn check(story: &Story, dir: &Path, result: &mut RunResult) -> Result
         Ok(files) => Ok(files.parse()),
         Err(error) => Err(error.clone()),
     };
+    if let Some(finding) = run.as_ref().ok().and_then(find_unsupported) {
+        result.decision = Decision {
+            is_unsupported: true,
+            ..Decision::new(Validity::NotValid, vec![finding])
+        };
+        return Ok(());
+    }
+    if !story.is_test() {
+        return Ok(());
+    }
     check_recording(story, run.as_ref().map_err(String::as_str), result);
 
     match run {
@@ -64,6 +78,20 @@ pub(super) fn check(story: &Story, dir: &Path, result: &mut RunResult) -> Result
         }
         _ => Ok(()),
     }
+}
+
+/// Reports a story whose requests the nodes have rejected as not supported, unless one of them has
+/// succeeded. The others may have had no usable reply, such as a counter's `read` from a set.
+fn find_unsupported(run: &Recorded<'_>) -> Option<Finding> {
+    let mut requests = run.operations.iter().filter(|it| !it.is_final);
+    if requests.clone().any(|it| it.outcome == Completion::Ok) {
+        return None;
+    }
+
+    let rejected = requests.find(|it| it.answer.get("code") == Some(&Json::Int(NOT_SUPPORTED)))?;
+    let (node, kind) = (&run.nodes[rejected.node?], &rejected.kind);
+    let text = format!("no request succeeded: {node} rejected {kind} as not supported (error 10)");
+    Some(Finding::new(FindingKind::ErrorReplies, text))
 }
 
 /// Adds what the story expects to the decision. `run` may instead say why there is no recording.

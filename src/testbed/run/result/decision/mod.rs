@@ -24,6 +24,7 @@ use crate::workloads::{FindingKind, Verdict};
 pub struct Decision {
     validity: Validity,
     lacks_evidence: bool,
+    is_unsupported: bool,
     problems: Vec<Finding>,
 }
 
@@ -49,7 +50,7 @@ impl FinishedRun {
         let story = self.options.rules.story.clone();
         let mut result = self.check_workload();
 
-        if let Some(story) = story.filter(|story| story.is_test()) {
+        if let Some(story) = story {
             expectations::check(&story, dir, &mut result)?;
         }
         Ok(result)
@@ -117,6 +118,7 @@ impl Decision {
         Decision {
             validity,
             lacks_evidence: false,
+            is_unsupported: false,
             problems,
         }
     }
@@ -175,6 +177,11 @@ impl RunResult {
     /// Whether the run is invalid only because it [proves too little](evidence).
     pub fn lacks_evidence(&self) -> bool {
         self.decision.lacks_evidence
+    }
+
+    /// Whether the nodes rejected a story's requests as not supported, and served none.
+    pub fn is_unsupported(&self) -> bool {
+        self.decision.is_unsupported
     }
 
     /// Why the run is invalid.
