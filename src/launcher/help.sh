@@ -26,7 +26,7 @@ print_help() {
     *) require_command "$1" ;;
     esac
 
-    sed "$placeholders" $cli/usage.txt $cli/run-options.txt $cli/development.txt |
+    sed "$placeholders" $cli/usage.txt $cli/run-options.txt $cli/development.txt $cli/manual.txt |
         while IFS= read -r line; do
             case "$line " in
             '@'*" $1 "*) is_shown=true && continue ;;
