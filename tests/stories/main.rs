@@ -284,12 +284,6 @@ fn warming_up_does_not_shift_a_storys_step_times() {
 }
 
 #[test]
-fn lesson_nodes_reject_stories_for_other_workloads() {
-    let stderr = trace_text(2, "star", "--bin star", "0 send n1 11\n").stderr;
-    stderr.assert_contains("star only supports broadcast, but the story is for kafka");
-}
-
-#[test]
 fn a_transaction_story_reports_no_anomalies() {
     let story = "nodes 3\n0 txn n1 r 1 w 1 6\n500 txn n2 r 1\n";
     let summary = "T1: n2 acknowledged it, and it is in none of the reported anomalies.";

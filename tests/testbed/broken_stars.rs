@@ -73,6 +73,14 @@ fn partition_fails_a_star_without_deadlines() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
+fn torture_fails_a_star_that_loses_values_during_its_handshake() {
+    let dir = compile_edit("hello-values", DROPS_VALUES_OF_HELLOS, STEPPER);
+    let stdout = run_command(1, testbed_beside(&dir, "torture --bin star")).stdout;
+    stdout.assert_contains_all(&["\nFAIL: in 'stream'", " missing "]);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn challenge_3c_fails_a_star_without_a_timer() {
     let dir = compile_edit("challenge", NEVER_RETRANSMITS, STEPPER);
     let command = testbed_beside(&dir, "challenges 3c --virtual --bin star");

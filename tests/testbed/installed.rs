@@ -67,7 +67,6 @@ fn a_mistyped_program_leaves_no_directory_behind() {
         let stderr = run_command(2, installed(&dir, &format!("{command} --bin ./nodee"))).stderr;
         stderr.assert_starts_with("hubcast: no node program at ./nodee");
     }
-    run_command(2, installed(&dir, "trace -w kafka --bin star"));
     assert!(!dir.join("store").exists());
 }
 

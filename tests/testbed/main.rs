@@ -9,6 +9,7 @@ mod text;
 
 mod blame;
 mod broken_stars;
+mod built_on_star;
 mod default_node;
 mod explanations;
 mod facts;

@@ -7,6 +7,15 @@ use hubcast::json::Json;
 use crate::*;
 
 #[test]
+fn a_pass_says_if_its_latencies_were_measured_with_quirks() {
+    for (quirks, is_said) in [("yes", true), ("no", false)] {
+        let args = format!("efficient --virtual --node-count 3 --time-limit 2 --quirks {quirks}");
+        let stdout = run(0, "quirks-note", &args).stdout;
+        assert_eq!(stdout.contains("--quirks no"), is_said, "{stdout}");
+    }
+}
+
+#[test]
 fn a_small_run_passes_and_writes_its_files() {
     let args = format!("efficient --node-count 5 {SHORT} --bin hubcast");
     let stdout = run(0, "small", &args).stdout;

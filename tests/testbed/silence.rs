@@ -56,6 +56,11 @@ fn acks_of_acks_fail_with_evidence() {
     stdout.assert_contains_all(&["still active", "n0, n1, n2 and n3 sent", "\"delta\""]);
     stdout.assert_lacks("missing");
 
+    // The rows end soon after the last event, and the others are only counted.
+    let rows = stdout.matches(" receives ").count();
+    let hidden: usize = stdout.between("Not shown: ", " ").parse().unwrap();
+    assert!(0 < rows && rows < 200 && hidden > 4 * rows, "{stdout}");
+
     let story = "nodes 2\nlatency 0\nexpect silence\n0 broadcast n1 11";
     trace(1, &dir, story, "star").assert_contains("still active");
 }

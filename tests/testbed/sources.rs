@@ -128,6 +128,36 @@ fn a_star_without_retransmission_fails_however_it_is_called() {
 }
 
 #[test]
+fn a_source_that_is_no_longer_known_as_a_star_is_not_simulated() {
+    let home = Home::new("renamed");
+    for file in ["src/star.rs", "src/star/stdio.rs"].map(|path| home.0.join(path)) {
+        let source = fs::read_to_string(&file).unwrap();
+        fs::write(file, source.replace("wait_and_read", "wait_for_lines")).unwrap();
+    }
+
+    let refused = home.run(2, "partition --virtual");
+    refused.stderr.assert_contains("wait_and_read");
+    assert_eq!(refused.stdout, "");
+}
+
+#[test]
+fn under_a_clones_src_an_installed_hubcast_tests_the_clones_star() {
+    let clone = empty_dir("clone-subdirectory");
+    star_edit::copy(&clone.join("src"), &[SYNTAX_ERROR]);
+    fs::copy(root().join("Cargo.toml"), clone.join("Cargo.toml")).unwrap();
+    for dir in ["src/testbed", "lesson"] {
+        fs::create_dir(clone.join(dir)).unwrap();
+    }
+
+    for place in [".", "src/star", "src/testbed"] {
+        let broken = run_command(2, installed(&clone.join(place), "trace"));
+        broken.stderr.assert_contains("link.rs:");
+    }
+    let elsewhere = run_command(0, installed(&clone.join("lesson"), "trace"));
+    elsewhere.stdout.assert_contains("the installed star");
+}
+
+#[test]
 fn a_star_has_the_same_rules_installed_and_as_a_source() {
     let home = Home::new("rules");
     let run = |place: &str, args: &str| {
@@ -402,10 +432,14 @@ fn the_readmes_second_node_runs_beside_the_star() {
     let mut blocks = recipe.split("```").filter_map(|it| it.strip_prefix("sh\n"));
     home.shell(blocks.next().unwrap());
 
-    let path = blocks.next().unwrap().split_whitespace().last().unwrap();
+    let commands = blocks.next().unwrap();
+    let path = commands.split_whitespace().last().unwrap();
     COUNTER.apply_to_file(&home.0.join(path));
+    for command in commands.lines() {
+        run_command(0, home.run_sh(".", "./run.sh", command.after("./run.sh ")));
+    }
 
-    // The challenge itself would take half a minute.
+    // On the real clock, the challenge itself would take half a minute.
     let short = "--node-count 3 --rate 50 --time-limit 1 --quiet 3";
     home.run(0, &format!("test -w g-counter {short} --bin {path}"));
 

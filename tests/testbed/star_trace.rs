@@ -114,6 +114,22 @@ fn the_handshake_is_in_no_figure_or_timeline_of_a_failure() {
 }
 
 #[test]
+fn a_passing_trace_has_the_first_logs_and_the_first_difference() {
+    let narrate = edit_star("first-words", &[LOGS_AT_START, ECHOES_VALUES]);
+    let text = narrate(0, "nodes 3\nexpect all\n0 broadcast n1 11\n");
+    text.assert_count("before the story: zebra", 3);
+    text.assert_contains_all(&["First difference", "PASS"]);
+}
+
+#[test]
+fn no_message_of_the_handshake_explains_a_loss() {
+    let narrate = edit_star("skips-n2", &[SKIPS_N2]);
+    let text = narrate(1, "nodes 3\nexpect all\n1000 broadcast n0 11\n");
+    text.assert_contains("n2 is missing 11");
+    text.unwrapped().assert_lacks("0.000 s");
+}
+
+#[test]
 fn a_star_without_retransmission_loses_a_dropped_value() {
     let narrate = edit_star("no-retransmission", &[NEVER_RETRANSMITS]);
 
@@ -299,10 +315,6 @@ fn a_difference_after_a_restart_is_printed_after_a_pass() {
     let narrate = edit_star("lucky", &[HELLO_TAKES_NO_OFFSET]);
     let story = "nodes 2\nexpect all\n0 broadcast n1 11\n3000 kill n1\n3000 start n1\n";
     narrate(0, story).assert_contains_all(&["First difference", "PASS"]);
-
-    // This star differs from its first delta on, which is its author's business.
-    let narrate = edit_star("echoing", &[ECHOES_VALUES]);
-    narrate(0, story).assert_lacks("First difference");
 }
 
 #[test]

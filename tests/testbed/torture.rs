@@ -176,7 +176,6 @@ fn rejects_incompatible_options() {
     for (args, reason) in [
         ("--bin flood", "needs -w broadcast"),
         ("-w echo --bin star", "needs -w broadcast"),
-        ("-w kafka --bin star", "only supports broadcast"),
         ("-w broadcast --bin star --runs 5", "takes --runs"),
         ("-w broadcast --bin ./missing", "no node program"),
     ] {

@@ -77,6 +77,7 @@ edits! {
             EVERYBODY_BATCHES: replace "Link::new(true)",
         }
         "neighbour.id != sender" {
+            SKIPS_N2: append r#"&& neighbour.id != "n2""#,
             ECHOES_VALUES: replace "!sender.is_empty()",
             RELAYS_ONLY_SHORT_VALUES: append "&& (value.length() < 3 || sender.starts_with('c'))",
         }
@@ -93,6 +94,7 @@ edits! {
             LOGS_RANDOM_NUMBER_AND_CHECKS_DATE: append r#"
                 assert!(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() > 1_700_000_000);
                 eprintln!("{}", std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0));"#,
+            LOGS_AT_START: append r#"eprintln!("zebra");"#,
             FAILS_DEBUG_ASSERTION: append "debug_assert!(!star.id.is_empty());",
             OVERFLOWS: append "dbg!(star.neighbours.len() - 1);",
             THREAD_SLEEPS: append
@@ -296,6 +298,11 @@ edits! {
     }
 
     "src/star/restart.rs" {
+        "Ok(self.link.receive(now, delta))" {
+            DROPS_VALUES_OF_HELLOS: replace "
+                let values = self.link.receive(now, delta);
+                Ok(if yours == NOBODY { Vec::new() } else { values })",
+        }
         "1 + RandomState" {
             CONSTANT_INCARNATION: replace "1 + 0 * RandomState",
         }

@@ -1,0 +1,185 @@
+//! Nodes for other workloads that are built on the star, in virtual time.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use hubcast::json::Json;
+
+use crate::star_edit::*;
+use crate::*;
+
+/// A directory whose commands share their builds of a source.
+struct Bench {
+    dir: PathBuf,
+    source: PathBuf,
+}
+
+impl Bench {
+    /// The star, as a counter on its own links.
+    fn with_links(name: &str) -> Bench {
+        let dir = empty_dir(name);
+        star_edit::copy(&dir, &[COUNTER]);
+        let source = dir.join("star.rs");
+        Bench { dir, source }
+    }
+
+    fn with_service(name: &str) -> Bench {
+        let (dir, source) = (
+            empty_dir(name),
+            root().join("tests/testbed/service_counter.rs"),
+        );
+        Bench { dir, source }
+    }
+
+    fn command(&self, args: &str) -> Command {
+        let mut command = testbed(&self.dir, &format!("{args} --bin {}", quote(&self.source)));
+        command.env("HUBCAST_BUILDS", &self.dir);
+        command
+    }
+
+    fn trace(&self, status: i32, story: &str) -> String {
+        fs::write(self.dir.join("my.story"), story).unwrap();
+        run_command(status, self.command("trace my.story")).stdout
+    }
+
+    fn read_messages(&self, run: &str) -> String {
+        let path = format!("target/runs/{run}/messages.jsonl");
+        fs::read_to_string(self.dir.join(path)).unwrap()
+    }
+
+    /// The events of the run with which the playground answers this story.
+    fn play(&self, story: &str) -> Vec<Json<'static>> {
+        let server = Server::start(self.command("play -w g-counter").env("BROWSER", "true"));
+        let (host, length) = (&server.address, story.len());
+        let mut stream = TcpStream::connect(host).unwrap();
+        let head = format!("POST /story HTTP/1.1\r\nHost: {host}\r\nContent-Length: {length}");
+        write!(stream, "{head}\r\nConnection: close\r\n\r\n{story}").unwrap();
+
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        let answer = Json::parse(response.after("\r\n\r\n").as_bytes()).unwrap();
+        let lines = answer
+            .get("run")
+            .and_then(|run| run.get("lines")?.as_array());
+        lines
+            .expect(&response)
+            .iter()
+            .map(Json::to_static)
+            .collect()
+    }
+}
+
+/// The times of the rows that have these `words` in their first line.
+fn find_times<'a>(listing: &'a str, words: &str) -> Vec<&'a str> {
+    let rows = listing.lines().filter(|row| row.contains(words));
+    rows.filter_map(|row| row.split_whitespace().next())
+        .collect()
+}
+
+#[test]
+fn a_counters_trace_lists_a_drop_and_its_retransmission() {
+    let bench = Bench::with_links("kit-drop");
+    let listing = bench.trace(0, "nodes 3\nexpect all\n0 lose n1 n0\n0 add n1 777\n");
+
+    assert_eq!(find_times(&listing, "n1 -> n0")[..2], ["0.000", "1.400"]);
+    listing.assert_count("DROPPED", 1);
+    listing.assert_count("read_ok value=777", 3);
+
+    let recording = bench.read_messages("trace");
+    listing.assert_count("  delta ", recording.matches(r#""type":"delta""#).count());
+}
+
+#[test]
+fn a_race_shows_although_the_run_asks_for_no_latency() {
+    let bench = Bench::with_service("kit-race");
+    let args = "test -w g-counter --virtual --node-count 3 --rate 300 --time-limit 1";
+
+    let stdout = run_command(0, bench.command(args)).stdout;
+    stdout.assert_contains(" 1 ms latency");
+    let recording = bench.read_messages("test-g-counter");
+
+    run_command(0, bench.command(args));
+    assert!(
+        recording == bench.read_messages("test-g-counter"),
+        "the seed should repeat the run"
+    );
+
+    run_command(1, bench.command(args).env("RACY", "1"));
+}
+
+#[test]
+fn a_listing_has_calls_and_logs_and_is_cut_if_it_is_long() {
+    let bench = Bench::with_service("kit-listing");
+    let listing = bench.trace(0, "nodes 2\nlatency 0\n0 add n1 5\n");
+    listing.assert_contains_all(&["latency 1 ms", "n1 is up", "n1 -> seq-kv  cas"]);
+    listing.assert_lacks("Not shown");
+
+    let steps = String::from_iter((0..100).map(|step| format!("{} add n0 1\n", step * 10)));
+    let listing = bench.trace(0, &format!("nodes 1\nlatency 1\n{steps}"));
+    assert_eq!(find_times(&listing, "seq-kv").len(), 300);
+    listing.assert_contains_all(&["read_ok value=100", "104 messages", "trace/messages.jsonl"]);
+}
+
+#[test]
+fn the_playground_shows_the_run_that_trace_does() {
+    let story = "nodes 2\nlatency 10\n0 add n1 1\n500 add n0 2\n900 read n1\n";
+    let list_messages = |events: &[Json<'_>]| {
+        Vec::from_iter(
+            events
+                .iter()
+                .filter_map(|it| Some(it.get("message")?.to_string())),
+        )
+    };
+
+    // Reading the first node is harmless, but the second would call its service.
+    for (bench, is_watched) in [
+        (Bench::with_links("kit-play-links"), true),
+        (Bench::with_service("kit-play-service"), false),
+    ] {
+        bench.trace(0, story);
+        let recording = bench.read_messages("trace");
+        let traced = recording
+            .lines()
+            .map(|line| Json::parse(line.as_bytes()).unwrap());
+
+        let played = bench.play(story);
+        assert_eq!(
+            list_messages(&played),
+            list_messages(&Vec::from_iter(traced))
+        );
+        let is_unpolled = played.iter().any(|it| it.to_string().contains("unpolled"));
+        assert_eq!(is_unpolled, !is_watched);
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn challenges_simulates_a_directory_of_sources() {
+    let dir = empty_dir("kit-directory");
+    star_edit::copy(&dir.join("nodes"), &[COUNTER]);
+    fs::rename(dir.join("nodes/star.rs"), dir.join("nodes/4.rs")).unwrap();
+
+    let stdout = run_command(0, testbed(&dir, "challenges --virtual --bin nodes")).stdout;
+    stdout.assert_contains_all(&["latency: 1 ms", "PASS: 1 of 1 passed"]);
+}
+
+#[test]
+fn a_story_that_the_node_cannot_serve_fails() {
+    let dir = empty_dir("kit-unsupported");
+    for (story, node) in [
+        ("0 add n1 1\n", "star"),
+        ("0 add n1 1\n100 read n0\n", "star"),
+        ("expect silence\n0 send n1 11\n", "star"),
+        ("expect all\n0 add n1 1\n", "flood"),
+    ] {
+        let stdout = run_command(1, trace_story(&dir, story, &format!("--bin {node}"))).stdout;
+        stdout.unwrapped().assert_contains("--bin hubcast");
+        run_command(0, trace_story(&dir, story, "--bin hubcast"));
+    }
+
+    // A request that fails for another reason is only shown.
+    run_command(
+        0,
+        trace_story(&dir, "0 kill n1\n10 broadcast n1 11\n", "--bin star"),
+    );
+}
