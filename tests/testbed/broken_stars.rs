@@ -76,7 +76,8 @@ fn partition_fails_a_star_without_deadlines() {
 fn torture_fails_a_star_that_loses_values_during_its_handshake() {
     let dir = compile_edit("hello-values", DROPS_VALUES_OF_HELLOS, STEPPER);
     let stdout = run_command(1, testbed_beside(&dir, "torture --bin star")).stdout;
-    stdout.assert_contains_all(&["\nFAIL: in 'stream'", " missing "]);
+    stdout.assert_contains_all(&["\nFAIL: in 'stream'", " missing ", "before the story"]);
+    stdout.unwrapped().assert_lacks("at 0.000 s");
 }
 
 #[test]

@@ -164,6 +164,21 @@ fn challenges_simulates_a_directory_of_sources() {
 }
 
 #[test]
+fn challenges_simulates_no_executable() {
+    for (bin, error) in [
+        ("/bin/cat", "--virtual can simulate only"),
+        ("x", "no node program at x"),
+    ] {
+        let refused = run(
+            2,
+            "kit-executable",
+            &format!("challenges --virtual --bin {bin}"),
+        );
+        refused.stderr.assert_contains(error);
+    }
+}
+
+#[test]
 fn a_story_that_the_node_cannot_serve_fails() {
     let dir = empty_dir("kit-unsupported");
     for (story, node) in [

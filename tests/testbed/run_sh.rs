@@ -666,9 +666,10 @@ fn run_sh_prints_the_same_help_as_the_testbed() {
         let mut testbed = clean_command(env!("CARGO_BIN_EXE_testbed"));
         testbed.args(["help", topic]).env("RUN_SH", &script);
         let from_testbed = output(testbed).stdout;
-        let extra = from_script
-            .strip_prefix(&from_testbed)
-            .unwrap_or_else(|| panic!("run.sh's help for {topic} should start with the testbed's"));
+        let (start, end) = from_testbed.split_at(from_testbed.rfind("\nManual: ").unwrap());
+        let extra = from_script.strip_circumfix(start, end).unwrap_or_else(|| {
+            panic!("run.sh's help for {topic} should have all of the testbed's")
+        });
         // Only these two help topics mention development commands.
         let has_extra = ["help", "test"].contains(&topic);
         assert_eq!(

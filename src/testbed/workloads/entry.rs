@@ -17,7 +17,7 @@ pub struct Entry {
     /// Whether clients add values to a set. These values are then the items.
     pub is_set: bool,
     /// Whether this is `broadcast`, the default workload. Only it has limits on messages and
-    /// latency, and `star` and `flood` support no other.
+    /// latency, and the unedited star and `flood` serve no other.
     pub is_broadcast: bool,
     /// Whether nodes must replicate to each other what clients send them.
     pub needs_messages: bool,

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::recording::reader::{Files, Recorded};
+use crate::recording::reader::{Files, Operation, Recorded};
 use crate::recording::replay::{find_operation, replay};
 use crate::run::options::Options;
 use crate::run::result::RunResult;
@@ -21,9 +21,11 @@ fn contradictions<'a>(
         .map(|found| {
             let operations = found.operations.iter().map(|id| {
                 let operation = find_operation(run, *id).unwrap();
+                // An original verdict cannot tell a client's simultaneous operations apart.
+                let name = |it: &Operation<'_>| (it.client, it.begun.time);
                 run.operations
                     .iter()
-                    .position(|each| std::ptr::eq(each, operation))
+                    .position(|it| name(it) == name(operation))
                     .unwrap()
             });
             let item = found.item.as_deref().unwrap_or_default();

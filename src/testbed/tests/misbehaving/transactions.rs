@@ -11,7 +11,7 @@ use super::{Bug, MisbehavingNode, run_nodes};
 use crate::cli::run_options;
 use crate::nodes::sans_io::Node;
 use crate::run::options::node_config;
-use crate::tests::words;
+use crate::tests::{assert_in, words};
 
 /// A run with enough transactions for some to write to a key twice.
 const BUSY_RUN: &str = "workload txn-rw-register --rate 400 --time-limit 3";
@@ -195,12 +195,23 @@ fn the_final_reads_change_no_figure() {
         };
         let run = run_nodes(&run_options(&line), start).unwrap();
         let has_final_reads = run.verdict.final_readers.is_some();
-        (has_final_reads, run.counts.ops, run.messages_per_op)
+        (has_final_reads, run.counts.ops, run.counts.server.total)
     };
 
     let (has_final_reads, ops, messages) = figures("test -w txn-list-append");
     assert!(!has_final_reads && ops > 0);
-    assert_eq!(figures("workload txn-list-append"), (true, ops, messages));
+
+    // A run without them takes one last look at the nodes' output.
+    let with_reads = figures("workload txn-list-append");
+    assert!(
+        matches!(with_reads, (true, count, _) if count == ops),
+        "{with_reads:?}"
+    );
+    assert_in(
+        messages - 2..=messages,
+        with_reads.2,
+        "the number of messages",
+    );
 }
 
 /// Replaces one element of each step that reads a chosen key.

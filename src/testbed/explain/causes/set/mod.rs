@@ -28,6 +28,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hubcast::json::Json;
+use hubcast::time::Instant;
 
 use super::fields::{Carriers, Item, Read, find_carriers};
 use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
@@ -292,11 +293,19 @@ impl Explainer for Values<'_> {
 
         let spread = self.spread(index);
         let number = spread.item.number.to_string();
+
+        // A story's clock stands at 0 during its warm-up.
+        let mut sentences = spread.describe_events();
+        if spread.operation.begun < self.run.began {
+            let early = sentences.iter_mut().filter(|it| it.at == Instant::ZERO);
+            early.for_each(|row| row.words += " (before the story)");
+        }
+
         Ok(Explanation {
             title: format!("value {number}"),
             word: Some(number.clone()),
             item: number,
-            sentences: spread.describe_events(),
+            sentences,
             ..spread.conclude()
         })
     }
