@@ -54,15 +54,15 @@ pub trait Model: Debug + Sync {
     fn after_round(&self, state: &Self::State) -> Result<Option<Self::State>, Violation>;
 }
 
-/// 128 bits from two independent hashes. The chance of a collision among a million values is about
-/// 1 in 10^27.
+/// 128 bits of a value's hash. The chance of a collision among a million values is about 1 in 10^27.
 pub fn fingerprint(value: &impl Hash) -> u128 {
-    let hash = |salt: u64| {
-        let mut hasher = DefaultHasher::new();
-        (salt, value).hash(&mut hasher);
-        u128::from(hasher.finish())
-    };
-    hash(1) << 64 | hash(2)
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    let high = hasher.finish();
+
+    // SipHash has 256 bits of state, so one more byte yields 64 independent ones.
+    hasher.write_u8(1);
+    u128::from(high) << 64 | u128::from(hasher.finish())
 }
 
 #[derive(Default)]
