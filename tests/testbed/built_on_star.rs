@@ -113,11 +113,17 @@ fn a_listing_has_calls_and_logs_and_is_cut_if_it_is_long() {
     let listing = bench.trace(0, "nodes 2\nlatency 0\n0 add n1 5\n");
     listing.assert_contains_all(&["latency 1 ms", "n1 is up", "n1 -> seq-kv  cas"]);
     listing.assert_lacks("Not shown");
+    let row = |words| listing.find(words).unwrap();
+    assert!(row("c1 -> n1  add") < row("n1 got add"), "{listing}");
+    assert!(row("n0 -> lin-tso") < row("c1 -> n1  add"), "{listing}");
 
     let steps = String::from_iter((0..100).map(|step| format!("{} add n0 1\n", step * 10)));
     let listing = bench.trace(0, &format!("nodes 1\nlatency 1\n{steps}"));
-    assert_eq!(find_times(&listing, "seq-kv").len(), 300);
-    listing.assert_contains_all(&["read_ok value=100", "104 messages", "trace/messages.jsonl"]);
+    assert_eq!(
+        find_times(listing.between("", "Not shown"), "seq-kv").len(),
+        300 - 2
+    );
+    listing.assert_contains_all(&["read_ok value=100", "106 messages", "trace/messages.jsonl"]);
 }
 
 #[test]
@@ -184,6 +190,7 @@ fn a_story_that_the_node_cannot_serve_fails() {
     for (story, node) in [
         ("0 add n1 1\n", "star"),
         ("0 add n1 1\n100 read n0\n", "star"),
+        ("workload g-counter\n0 read n1\n", "star"),
         ("expect silence\n0 send n1 11\n", "star"),
         ("expect all\n0 add n1 1\n", "flood"),
     ] {
@@ -191,6 +198,9 @@ fn a_story_that_the_node_cannot_serve_fails() {
         stdout.unwrapped().assert_contains("--bin hubcast");
         run_command(0, trace_story(&dir, story, "--bin hubcast"));
     }
+
+    let torture = run_command(1, testbed(&dir, "torture -w kafka --bin flood"));
+    torture.stdout.unwrapped().assert_contains("--bin hubcast");
 
     // A request that fails for another reason is only shown.
     run_command(

@@ -39,11 +39,15 @@ impl Node {
         let kind = body.text("type")?;
         if kind == "init" {
             eprintln!("{id} is up");
+            // A call that is sent before a story begins.
+            message::write(out, id, "lin-tso", "ts", &[("msg_id", &0)]);
             message.reply(out, id, "init_ok", &[]);
+        } else if kind == "ts_ok" {
         } else if let Ok(call) = body.count("in_reply_to") {
             let job = self.waiting.remove(&call).ok_or("an unknown reply")?;
             self.resume(out, &message, job)?;
         } else {
+            eprintln!("{id} got {kind}");
             let job = Job {
                 client: message.src.into(),
                 msg_id: body.count("msg_id")?,

@@ -8,12 +8,18 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::Decision;
+use crate::nodes::choice::spell_full_node;
+use crate::nodes::program::Program;
+use crate::nodes::tested::TestedNode;
 use crate::recording::body_text::{Keep, shorten_json};
 use crate::recording::reader::{Completion, Files, Message, Operation, Recorded};
-use crate::recording::story_end::{find_hang, find_missing, find_stale_commit, is_down};
+use crate::recording::story_end::{
+    describe_failure, find_hang, find_missing, find_stale_commit, is_down,
+};
 use crate::recording::writer::describe_size_limit;
 use crate::run::result::{Counts, Finding, Outcome, RunResult, Source, Validity};
 use crate::story::{SILENCE, SILENCE_LIMIT, Story, Subject};
+use crate::support::args::caller::quote;
 use crate::support::failure::Failure;
 use crate::support::words::{list, plural, seconds, was_or_were};
 use crate::workloads::{AnomalyKind, FindingKind, Role, Verdict};
@@ -60,7 +66,9 @@ pub(super) fn check(story: &Story, dir: &Path, result: &mut RunResult) -> Result
         Ok(files) => Ok(files.parse()),
         Err(error) => Err(error.clone()),
     };
-    if let Some(finding) = run.as_ref().ok().and_then(find_unsupported) {
+    if let Ok(run) = &run
+        && let Some(finding) = find_unsupported(run, &result.options.nodes.bin)
+    {
         result.decision = Decision {
             is_unsupported: true,
             ..Decision::new(Validity::NotValid, vec![finding])
@@ -80,17 +88,29 @@ pub(super) fn check(story: &Story, dir: &Path, result: &mut RunResult) -> Result
     }
 }
 
-/// Reports a story whose requests the nodes have rejected as not supported, unless one of them has
-/// succeeded. The others may have had no usable reply, such as a counter's `read` from a set.
-fn find_unsupported(run: &Recorded<'_>) -> Option<Finding> {
+/// Reports a story that the nodes cannot serve: no request has succeeded, and one was rejected as
+/// not supported. Our small nodes may instead answer a counter's `read` as that of a set.
+fn find_unsupported(run: &Recorded<'_>, node: &TestedNode) -> Option<Finding> {
     let mut requests = run.operations.iter().filter(|it| !it.is_final);
     if requests.clone().any(|it| it.outcome == Completion::Ok) {
         return None;
     }
 
-    let rejected = requests.find(|it| it.answer.get("code") == Some(&Json::Int(NOT_SUPPORTED)))?;
-    let (node, kind) = (&run.nodes[rejected.node?], &rejected.kind);
-    let text = format!("no request succeeded: {node} rejected {kind} as not supported (error 10)");
+    let is_small = node.program().is_some_and(Program::is_built_in);
+    let request = requests.find(|it| {
+        let reply = run.find_exchange(it).and_then(|(_, reply)| reply);
+        let is_misread = is_small && reply.is_some_and(|reply| reply.kind() == "read_ok");
+        is_misread || it.answer.get("code") == Some(&Json::Int(NOT_SUPPORTED))
+    })?;
+
+    let (kind, name) = (&request.kind, &run.nodes[request.node?]);
+    let (reply, full_node) = (
+        describe_failure(run, Some(request)),
+        quote(&spell_full_node()),
+    );
+    let text = format!(
+        "no request succeeded: the {kind} on {name} {reply}; for the full node, pass --bin {full_node}"
+    );
     Some(Finding::new(FindingKind::ErrorReplies, text))
 }
 

@@ -179,7 +179,7 @@ impl RunResult {
         self.decision.lacks_evidence
     }
 
-    /// Whether the nodes rejected a story's requests as not supported, and served none.
+    /// Whether the nodes do not support a story's requests, and served none.
     pub fn is_unsupported(&self) -> bool {
         self.decision.is_unsupported
     }
