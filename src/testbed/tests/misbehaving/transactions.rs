@@ -132,7 +132,7 @@ const CASES: &[Case] = &[
             change_reads(reply, 2, Json::Null, is_read_first)
         }),
         runs: &[maelstrom(ALL, "workload txn-rw-register --node-count 2")
-            .fails_with(&["none of its peers' writes"])],
+            .fails_with(&["none of its peers' writes", "trace: * T"])],
     },
     Case {
         behaviour: "forgets a key that the load no longer reads",
