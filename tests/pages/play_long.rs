@@ -28,7 +28,9 @@ fn play_with_skipping_clock(page: &mut Page) -> Server {
     );
     let story = write_story("long", "nodes 3\nlatency 400\n");
     let mut command = testbed(DIR.as_ref(), &format!("play {story} --bin {node}"));
-    command.env("LD_PRELOAD", library);
+    // A path in `LD_PRELOAD` cannot have a space.
+    command.env("LD_LIBRARY_PATH", DIR);
+    command.env("LD_PRELOAD", "skipping_clock.so");
     open_server(page, command)
 }
 
