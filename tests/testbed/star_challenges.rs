@@ -8,10 +8,10 @@ fn star_solves_challenges_3a_to_3e() {
     let args = "challenges --only 3a,3b,3c,3d,3e --virtual --bin star";
     let stdout = run(0, "star-challenges", args).stdout;
     stdout.assert_contains("\nPASS: 5 of 5 passed");
+
     let args = "challenges --only 1 --virtual --bin star";
-    let stderr = run(2, "star-challenges", args).stderr;
-    stderr.assert_contains_all(&["broadcast", "leave --virtual out"]);
-    stderr.assert_lacks("--bin");
+    let stdout = run(1, "star-challenges", args).stdout;
+    stdout.assert_contains_all(&["error code=10", "FAIL: 0 of 1 passed"]);
 }
 
 #[test]
