@@ -65,7 +65,7 @@ fn replicated_log() -> Vec<Figure> {
         let row = format!("`{workload}`, {nodes} nodes, {latency} ms: `{operation}`");
         let args = format!(
             "workload {workload} --virtual --node-count {nodes} --latency {latency} \
-             --concurrency 2n --verbose"
+             --concurrency 100 --verbose"
         );
         for (column, template) in [
             ("messages per operation", MESSAGES),
