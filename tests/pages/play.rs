@@ -306,7 +306,7 @@ pub fn check_play_with_user_node(page: &mut Page) {
            .then(text => /ValueError: 13/.test(text) && /at forgetful.py:21/.test(text) || text)",
     );
     page.save_viewport("play-crash");
-    fs::write(&node, NODE.replace("== 13", "== 99")).unwrap();
+    write_node("forgetful.py", &NODE.replace("== 13", "== 99"));
     page.click("again");
     page.check(
         "play: the same story runs with the changed program",
