@@ -147,3 +147,15 @@ fn heavy_loss_does_not_decide_the_final_reads() {
         );
     }
 }
+
+#[test]
+fn a_final_read_may_find_that_an_unwritten_key_does_not_exist() {
+    let args = "test -w lin-kv --bin hubcast --virtual --seed 270576 --node-count 2 --rate 20 \
+                --time-limit 5 --latency 300 --nemesis partition --loss 0.05";
+    let dir = crate::processes::empty_dir("unwritten-key");
+    let problems = find_problems(&dir, args).unwrap();
+
+    let has = |part| problems.iter().any(|it| it.contains(part));
+    assert!(has("no cas succeeded"), "{problems:?}");
+    assert!(!has("final read"), "{problems:?}");
+}

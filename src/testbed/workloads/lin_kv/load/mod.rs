@@ -233,6 +233,10 @@ impl Load for LinKv {
         self.checker.handle_rejection(operation.id);
     }
 
+    fn is_answer(&self, code: i64) -> bool {
+        code == ErrorCode::KeyDoesNotExist as i64
+    }
+
     fn verdict(&self) -> Verdict {
         let mut verdict = self.checker.verdict();
         verdict.problems.append(&self.problems);
