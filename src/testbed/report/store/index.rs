@@ -18,7 +18,8 @@ use super::listing::Listed;
 use super::{MAELSTROM_LOG, listing, reconstruct, timestamp};
 use crate::recording::{HISTORY, MESSAGES, cleanup};
 use crate::report::style::{STYLESHEET, header};
-use crate::run::result::Outcome;
+use crate::report::summary::format_messages;
+use crate::run::result::{Outcome, ratio};
 use crate::support::args::caller;
 use crate::support::files;
 use crate::support::html::escape_html;
@@ -51,10 +52,8 @@ const FILES: [(&str, &str); 8] = [
 /// A column that shows a figure from `results.json`.
 struct Column {
     heading: &'static str,
-    /// The keys that lead to the figure, outermost first.
-    keys: &'static [&'static str],
-    decimals: usize,
-    unit: &'static str,
+    /// `None` if the results lack the figure.
+    format: fn(&Json<'_>) -> Option<String>,
     /// Whether the figure needs the steady reads of a test, which a story lacks.
     needs_reads: bool,
 }
@@ -62,30 +61,22 @@ struct Column {
 const FIGURES: [Column; 4] = [
     Column {
         heading: "Operations",
-        keys: &["ops"],
-        decimals: 0,
-        unit: "",
+        format: |results| Some(results.get("ops")?.as_count()?.to_string()),
         needs_reads: false,
     },
     Column {
         heading: "Msgs/op",
-        keys: &["msgs_per_op"],
-        decimals: 2,
-        unit: "",
+        format: format_messages_per_op,
         needs_reads: false,
     },
     Column {
         heading: "Median latency",
-        keys: &["stable_latency_ms", "p50"],
-        decimals: 0,
-        unit: " ms",
+        format: |results| format_latency(results, "p50"),
         needs_reads: true,
     },
     Column {
         heading: "Max latency",
-        keys: &["stable_latency_ms", "p100"],
-        decimals: 0,
-        unit: " ms",
+        format: |results| format_latency(results, "p100"),
         needs_reads: true,
     },
 ];
@@ -300,15 +291,29 @@ fn render_command(command: &str) -> String {
 
 /// Renders a run's cell in this column. It holds a dash if the run has no such figure.
 fn figure_cell(column: &Column, kind: Kind, results: &Json<'_>) -> String {
-    let mut keys = column.keys.iter();
-    let json = keys.try_fold(results, |json, key| json.get(key));
-    let json = json.filter(|_| kind == Kind::Test || !column.needs_reads);
-    let Some(figure) = json.and_then(|json| json.to_string().parse::<f64>().ok()) else {
+    let figure = (column.format)(results).filter(|_| kind == Kind::Test || !column.needs_reads);
+    let Some(figure) = figure else {
         return "<td class=\"n none\">&ndash;".into();
     };
+    format!("<td class=\"n\" data-label=\"{}\">{figure}", column.heading)
+}
 
-    let (heading, decimals, unit) = (column.heading, column.decimals, column.unit);
-    format!("<td class=\"n\" data-label=\"{heading}\">{figure:.decimals$}{unit}")
+/// Divides the counts, because `msgs_per_op` is already rounded. That field only says whether the
+/// run has this figure.
+fn format_messages_per_op(results: &Json<'_>) -> Option<String> {
+    results.get("msgs_per_op").filter(|it| **it != Json::Null)?;
+
+    let messages = results.get("server_messages")?.get("total")?.as_count()?;
+    let ops = results.get("ops")?.as_count()?;
+    ratio(messages, ops).map(format_messages)
+}
+
+fn format_latency(results: &Json<'_>, quantile: &str) -> Option<String> {
+    let time = results
+        .get("stable_latency_ms")?
+        .get(quantile)?
+        .as_count()?;
+    Some(format!("{time} ms"))
 }
 
 /// Links to those of the [`FILES`] that a run has, and then to its directory.
