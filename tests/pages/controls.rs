@@ -44,6 +44,21 @@ fn shortcuts_work_after_typing_a_value() {
         "T presents a value that was typed without Enter",
         &format!("{IS_PRESENTING} && hubcast.state.story === '43' && hubcast.state.sentence === 1"),
     );
+    page.press("Escape");
+
+    type_value(page, &["4", "4", " "]);
+    page.eval("until(() => hubcast.state.sentence > 0)");
+    page.click("play");
+    page.check(
+        "it is not applied again when the field loses the focus",
+        "hubcast.state.sentence > 0 && !hubcast.state.isPlaying",
+    );
+
+    type_value(page, &["9", "9", "9", "9", "t"]);
+    page.check(
+        "a presentation says that there is no such value",
+        "/9999.*no such value/.test(document.body.innerText)",
+    );
     page.check_console();
 }
 
@@ -73,7 +88,31 @@ fn shortcuts_work_after_choosing_from_a_list() {
         );
     }
 
-    page.eval("$('jump').focus()");
+    for jump in [
+        "choose('jump', all('#jump option').find(each => /partition 2/.test(each.text)).value)",
+        "for (const _ of [1, 2]) document.body.dispatchEvent(new KeyboardEvent('keydown', {key: 'p', bubbles: true}))",
+    ] {
+        page.eval(&format!(
+            "choose('value', 0); {jump}; window.chosen = hubcast.time"
+        ));
+        press_all(page, &["t", "PageDown"]);
+        page.check(
+            "a jump closes a trace, so that Page Down goes on from there",
+            "chosen > 1e6 && hubcast.time > chosen && !/step \\d/.test($('caption').innerText)",
+        );
+        page.press("Escape");
+    }
+    page.check(
+        "so does a click on a chart, and the event is that of its moment",
+        "const chart = all('.chart canvas').at(-1), {x, width} = chart.getBoundingClientRect();
+         choose('value', 0);
+         chart.dispatchEvent(new MouseEvent('click', {clientX: x + width / 3}));
+         const {story, cursor} = hubcast.state;
+         hubcast.seek(hubcast.time);
+         story === null && cursor === hubcast.state.cursor || [story, cursor]",
+    );
+
+    page.eval("drawn().then(() => $('jump').focus())");
     press_all(page, &["ArrowDown"; 3]);
     page.check(
         "the down arrow goes from moment to moment",

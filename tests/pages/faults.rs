@@ -93,7 +93,7 @@ fn a_dropped_message_is_crossed_out_on_its_receivers_lane() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
-fn the_table_of_faults_says_who_was_hit() {
+fn the_table_of_faults_says_who_was_hit_and_leads_there() {
     let page = &mut Page::start();
     let run = "partition --bin hubcast --virtual --seed 1 --node-count 5 --time-limit 6 --nemesis-interval 0.3";
     page.open("victims", run);
@@ -106,6 +106,32 @@ fn the_table_of_faults_says_who_was_hit() {
     page.check(
         "an interrupted recovery is explained",
         "/interrupted/.test($('faults').textContent)
-           && /Interrupted: the next fault came first/.test($('partitions').textContent)",
+           && /Interrupted: the next fault came first/.test($('partitions').textContent)
+           && !/do not show/.test($('partitions').textContent)",
+    );
+
+    let run = "crash --virtual --bin star --node-count 5 --rate 10";
+    page.open_failed("unknown-recovery", run);
+    page.check(
+        "so is a dash",
+        r"/\u2013: the messages do not show when/.test($('partitions').textContent)",
+    );
+    page.check_none(
+        "each link shows its event, even from a trace or a playing replay",
+        r"const events = {
+            kill: [/crash/, /restart/], pause: [/paused/, /resume/], partition: [/partition begins/, /cuts end/],
+          };
+          (async () => {
+            const wrong = [];
+            for (const row of nonEmpty(all('#faults tbody tr')))
+              for (const [index, event] of events[row.cells[0].innerText.split(' ')[0]].entries()) {
+                choose('value', 0);
+                $('play').click();
+                row.querySelectorAll('button')[index].click();
+                await drawn();
+                if (!event.test($('captiontext').textContent)) wrong.push([row.innerText, $('captiontext').textContent]);
+              }
+            return wrong;
+          })()",
     );
 }

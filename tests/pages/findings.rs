@@ -151,6 +151,12 @@ fn a_value_has_a_trace_or_the_report_says_why() {
           do choose('value', ++value); while (hubcast.state.story !== null);
           new RegExp(`no trace.*runs/partition ${value}`).test($('picked').textContent) || $('picked').textContent",
     );
+    page.press("t");
+    page.check(
+        "a presentation says that too",
+        "document.body.matches('.talk') && /no trace/.test(document.body.innerText)",
+    );
+    page.save_viewport("untraced-talk");
 }
 
 /// Checks that the folded list has exactly the lost values, in as few ranges as possible.

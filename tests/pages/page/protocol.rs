@@ -39,7 +39,10 @@ const follow = hash => new Promise(done => {
   location.hash = hash;
 }).then(drawn);
 const resized = width => until(() => document.documentElement.clientWidth === width).then(drawn).then(drawn);
-const choose = (id, value) => { $(id).value = value; $(id).dispatchEvent(new Event('change')); };
+const choose = (id, value) => {
+  $(id).value = value;
+  for (const type of ['input', 'change']) $(id).dispatchEvent(new Event(type));
+};
 const watch = async () => {
   const start = await frame(), {time, state: {frames}} = hubcast;
   let last = start, played = 0;

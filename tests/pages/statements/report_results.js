@@ -132,7 +132,13 @@ const checkFault = (fault, k) => {
     names.slice(0, -1).map(name => cells[name]),
   );
 
-  const times = [fault.start_s, fault.end_s ?? fault.start_s].map(it => Math.round(it * 1e6));
+  // The results have milliseconds, and the recording microseconds.
+  const events = {partition: ['cut', 'heal'], kill: ['kill', 'start'], pause: ['pause', 'resume']};
+  const times = [fault.start_s, fault.end_s].flatMap((second, index) => {
+    const isIt = ({event, t}) =>
+      event === events[fault.fault][index] && Math.abs(t - second * 1e6) <= 501;
+    return second === null ? [] : (truth.faults.find(isIt)?.t ?? second * 1e6);
+  });
   const shown = times.filter(
     t => !wordIf('a fault after the cut', truth.isTruncated && t > truth.end, true),
   );

@@ -7,7 +7,7 @@ use super::lines::pack_lines;
 use crate::explain::{ExplainedRun, trace_command};
 use crate::report::summary::settings::settings;
 use crate::run::options::Options;
-use crate::run::result::{KindCounts, Limits, compared, limits};
+use crate::run::result::{Fault, KindCounts, Limits, compared, limits};
 use crate::support::terminal::strip_controls;
 use crate::workloads::{self, Role, StableItem};
 use hubcast::json::Json;
@@ -94,8 +94,8 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
     let or_null = |text: Option<String>| text.map_or("null".into(), |text| string(&text));
 
     let faults = result.counts.faults.iter();
-    let fault_times = faults.map(|fault| strings(&fault.format_times()));
-    let interruptions = result.describe_interruptions().map(String::from);
+    let fault_times = faults.clone().map(|fault| strings(&fault.format_times()));
+    let recovery_notes = result.recovery_notes().into_iter().map(string);
     let target_rows = result
         .notable_target_rows()
         .into_iter()
@@ -112,13 +112,14 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         ("messages_per_op", or_null(result.format_messages_per_op())),
         ("availability", or_null(result.format_availability())),
         ("quiet_after", or_null(result.format_quiet_after())),
-        // The table of faults. The victims are the nodes that a fault hit, and `interruptions` is a
-        // footnote for recoveries that another fault interrupted.
+        // The table of faults. The victims are the nodes that a fault hit, and the notes explain
+        // the recoveries that have no time.
         ("fault_times", list(fault_times)),
+        ("fault_moments", list(faults.map(encode_moments))),
         ("has_recoveries", result.has_recoveries().to_string()),
         ("fault_victims", strings(&result.fault_victims())),
         ("victims_heading", string(result.victims_heading())),
-        ("interruptions", or_null(interruptions)),
+        ("recovery_notes", list(recovery_notes)),
         // How the run went. `kinds` are the kinds of operation, and `target_rows` compare the run
         // with hubcast's latency target.
         ("outcome", string(result.outcome().label())),
@@ -141,6 +142,12 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         ),
         ("latency", options.network.latency.as_micros().to_string()),
     ]
+}
+
+/// A fault's start and end in microseconds, as in the recording. The end may be `null`.
+fn encode_moments(fault: &Fault) -> String {
+    let moments = [Some(fault.start), fault.end];
+    list(moments.map(|it| it.map_or("null".into(), |time| time.as_micros().to_string())))
 }
 
 /// How many requests of a kind were begun, and whether each is an operation of its own.

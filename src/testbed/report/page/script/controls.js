@@ -34,7 +34,7 @@ const setUpControls = () => {
     if (node >= 0) pickNode(node);
     else pick('', {node: -1});
   };
-  $('value').onchange = applyValue;
+  $('value').onchange = applyTypedValue;
   $('value').oninput = () => {
     hasTypedValue = true;
     // A lone minus sign has no value either.
@@ -46,7 +46,7 @@ const setUpControls = () => {
     ...listMoments().map(([t, name]) => option(t, name)),
   );
   $('jump').onchange = () => {
-    if ($('jump').value !== '') seek(Number($('jump').value));
+    if ($('jump').value !== '') jumpTo(Number($('jump').value));
   };
 };
 
@@ -64,10 +64,7 @@ const applyTypedValue = () => {
 };
 const applyValue = () => {
   const text = $('value').value;
-  if (text === '') {
-    endStory();
-    return pick('', {item: null});
-  }
+  if (text === '') return clearItem();
 
   const item = Math.trunc(Number(text));
   pickItem(item);

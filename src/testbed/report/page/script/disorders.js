@@ -14,8 +14,8 @@ const listDisorders = () => {
       return `${client} at ${node} ${did}, from ${start_s} s${end}`;
     });
     canvas.setAttribute('aria-label', texts.join('; '));
-    const start = operations[0].start_s * 1e6;
-    const button = isLeftOut(start) ? '' : seekButton('Watch it', start);
+    const start = Math.round(operations[0].start_s * 1e6);
+    const button = isLeftOut(start) ? '' : textButton('Watch it', () => watchMoment(start));
     $('disorders').append(element('h3', {}, `Key ${key} `, button), canvas);
     charts.push({draw: () => drawDisorder(canvas, operations), move() {}});
   }

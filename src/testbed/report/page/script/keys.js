@@ -69,7 +69,7 @@ const changeSpeed = step => {
 const seekBefore = times => {
   const sorted = times.filter(isFinite).sort((a, b) => a - b);
   const next = sorted.find(t => t - 1e5 > state.t + 1) ?? sorted[0];
-  if (next !== undefined) seek(Math.max(0, next - 1e5));
+  if (next !== undefined) jumpTo(Math.max(0, next - 1e5));
 };
 
 const KEY_HANDLERS = {

@@ -96,9 +96,9 @@ const addLatencyChart = () => {
     },
     open(t, x, y) {
       const entry = latencies[findNearestDot(x, y)];
-      if (entry && !isNumbered) pickItem(entry.item);
-      const start = entry && !isNumbered ? startOf(entry.item) : undefined;
-      seek(start ?? entry?.known ?? t);
+      if (!entry || isNumbered) return jumpTo(entry?.known ?? t);
+      pickItem(entry.item);
+      seek(startOf(entry.item) ?? entry.known);
     },
     columns: ['second', `${data.item}s`, 'median ms', 'maximum ms'],
     rows: () =>

@@ -74,12 +74,16 @@ const describeLastRead = node => {
     : '';
 };
 
+const NO_TRACE = 'This report has no trace of it';
+const describeAbsentItem = () =>
+  data.has_all_lines ? `This page has no such ${ITEM}` : `The replay ends before any such ${ITEM}`;
+
 // Returns a paragraph that says why the report has no trace of an item, or nothing if it has one.
 const explainMissingTrace = item => {
   if (stories.has(itemText(item))) return [];
   let reason = isNumbered ? 'it traces only what went wrong' : `it traces failed and stable ${ITEMS}, the slowest first, as many as fit`;
   if (data.has_ended_early) reason = 'the run ended before it was checked';
-  const note = paragraph(`This report has no trace of it: ${reason}.`);
+  const note = paragraph(`${NO_TRACE}: ${reason}.`);
   if (!isNumbered) note.append(' To get one, run ', element('code', {}, `${data.trace_command} ${item}`));
   return [note];
 };
@@ -89,8 +93,8 @@ const itemDetails = item => {
   const own = arrivals.get(item);
   if (!own) {
     const heading = pickedHeading(`${capitalize(ITEM)} ${item}`);
-    if (data.has_all_lines) return [heading, paragraph(`This page has no such ${ITEM}.`)];
-    return [heading, paragraph(`The replay ends before any such ${ITEM}.`), ...explainMissingTrace(item)];
+    const note = paragraph(`${describeAbsentItem()}.`);
+    return [heading, note, ...(data.has_all_lines ? [] : explainMissingTrace(item))];
   }
   const [start, count, request] = [startOf(item), countNodes(own), addRequests.get(item)];
   const all = [...own, ...listReturns(item)];

@@ -196,11 +196,9 @@ const describeBeginning = () => {
 // Returns a note about a mistake that the replay can show, with the story of its item if it has one.
 const mistakeNote = ([t, text, message, request, item]) => {
   const button = textButton('Watch it', () => {
-    pause();
-    seek(t);
+    watchMoment(t);
     if (message >= 0) pickMessage(message);
     else if (request >= 0) pickRequest(request);
-    $('replay').scrollIntoView();
   });
   const parts = [`${text} (at ${formatSeconds(t)}). `, button];
   if (stories.has(item)) parts.push(' ', storyButton('Watch the whole trace', item));
@@ -220,7 +218,7 @@ const showMetrics = () => {
 
   const metrics = [
     [`${data.item}${lost === 1 ? '' : 's'} lost`, whole(lost), ''],
-    ['messages per operation', data.messages_per_op, '', results.msgs_per_op, 1],
+    ['messages per operation', data.messages_per_op, '', results.server_messages.total / results.ops, 1],
     ['median stable latency', whole(latency?.p50), 'ms', latency?.p50, 2],
     ['maximum stable latency', whole(latency?.p100), 'ms', latency?.p100, 3],
     ['of operations succeeded', crashCount ? null : data.availability?.replace('%', ''), '%'],
@@ -339,18 +337,24 @@ const showCounts = () => {
   if (explanation) $('counts').after(element('p', {id: 'kinds', className: 'soft small'}, explanation));
 };
 
+// The kinds of the events that start and end each type of fault.
+const FAULT_EVENTS = {partition: [CUT, HEAL], kill: [KILL, START], pause: [PAUSE, RESUME]};
+
+/** @type {(kind: number, t: number) => number | undefined} The event of this kind at `t`. */
+const findEvent = (kind, t) => {
+  const event = events.kind.indexOf(kind, upperBound(eventTimes, t - 1));
+  return eventTimes[event] === t ? event : undefined;
+};
+
 // Shows the table of the faults, without the columns that have only dashes. If all are partitions, it
 // uses their words. If the run measured recovery, the table comes before the replay.
 const showFaults = () => {
   const {faults, partitions} = results;
   const hasOnlyPartitions = faults.length === partitions.length;
   const [startName, endName] = hasOnlyPartitions ? ['start', 'heal'] : ['start', 'end'];
-  const watchButton = (name, number, second) => {
-    if (isLeftOut(second * 1e6)) return '';
-    const button = textButton(`the ${name}`, () => {
-      $('replay').scrollIntoView();
-      seek(second * 1e6);
-    });
+  const watchButton = (name, number, kind, t) => {
+    if (t === null || isLeftOut(t)) return '';
+    const button = textButton(`the ${name}`, () => watchMoment(t, findEvent(kind, t)));
     button.setAttribute('aria-label', `Watch the ${name} of fault ${number}`);
     return button;
   };
@@ -358,8 +362,9 @@ const showFaults = () => {
   const rows = faults.map((fault, k) => {
     const reached = fault.given ? `${formatNumber(fault.reached)} of ${formatNumber(fault.given)}` : '\u2013'; // prettier-ignore
     const spread = [reached, millis(fault.spread_median_ms), millis(fault.spread_max_ms)];
-    const start = watchButton(startName, k + 1, fault.start_s);
-    const end = watchButton(endName, k + 1, fault.end_s ?? fault.start_s);
+    const [start, end] = [startName, endName].map((name, side) =>
+      watchButton(name, k + 1, FAULT_EVENTS[fault.fault][side], data.fault_moments[k][side]),
+    );
     return [
       hasOnlyPartitions ? fault.kind : `${fault.fault} ${fault.kind}`,
       ...data.fault_times[k].map(time => (time === '-' ? '\u2013' : time)),
@@ -383,9 +388,9 @@ const showFaults = () => {
   const omitEmpty = cells => cells.filter((_, k) => rows.some(row => row[k] !== '\u2013'));
   const shown = omitEmpty(columns);
 
-  const interrupted = data.interruptions ? ` ${capitalize(data.interruptions)}.` : '';
+  const notes = data.recovery_notes.map(note => ` ${capitalize(note.replace(/^-/, '\u2013'))}.`);
   const meanings = {
-    recovery: `Recovery is the time from the ${endName} until every node has all ${data.item}s accepted before it.${interrupted}`,
+    recovery: `Recovery is the time from the ${endName} until every node has all ${data.item}s accepted before it.${notes.join('')}`,
     [reachedHeading]: `Reached counts the ${data.item}s that got to every connected node during the fault, ignoring its first and last seconds, so a short fault has no count.`,
     median: 'The median and maximum are how long that took.',
   };

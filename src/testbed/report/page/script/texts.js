@@ -47,6 +47,14 @@ const writeCaption = (heading, text) => {
   }
 };
 
+/** @returns {string} Why a picked item has no captions. A talk hides the details that say so. */
+const describeUntracedItem = () => {
+  const {item} = state;
+  if (item === null) return '';
+  const note = arrivals.has(item) ? NO_TRACE : describeAbsentItem();
+  return `, ${ITEM} ${item}. ${note}.`;
+};
+
 const writePresentEvent = () => {
   const decision = decisions[state.decision];
   const event = decision ? decision.event : findPresentEvent();
@@ -54,7 +62,7 @@ const writePresentEvent = () => {
   const time = formatSeconds(decision?.t ?? eventTimes[event] ?? 0);
   const sentence = capitalizeUnlessName(text);
   setText('event', event === -1 ? `${sentence}.` : `${sentence} (at ${time})`);
-  if (!sentences.length) return writeCaption(time, sentence + '.');
+  if (!sentences.length) return writeCaption(time + describeUntracedItem(), sentence + '.');
 
   const [t, , , , storyText] = sentences[state.sentence];
   const place = `step ${state.sentence + 1} of ${sentences.length}, ${formatSeconds(t)}`;
