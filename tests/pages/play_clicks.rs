@@ -107,7 +107,7 @@ fn a_click_heals_a_link_even_through_a_message() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
-fn a_note_leaves_the_table_its_rows() {
+fn a_note_hides_neither_the_table_nor_a_messages_buttons() {
     let page = &mut Page::start();
     let session = open_session(page, "");
     page.resize([1536, 730]);
@@ -122,6 +122,21 @@ fn a_note_leaves_the_table_its_rows() {
         &format!("$('slow').checkVisibility() && {is_whole}"),
     );
     page.save_viewport("play-note");
+
+    for size in [[1280, 620], [1536, 730]] {
+        page.resize(size);
+        page.check_none(
+            &format!("a message's buttons are in view at {size:?}"),
+            "const delta = run.messages.find(each => each.payload.length);
+             goTo(delta.sent + 100);
+             drawn().then(() => inspect(delta)).then(drawn).then(() => ['drop', 'delay', 'duplicate'].filter(id => {
+               const {x, top, bottom, width} = $(id).getBoundingClientRect();
+               return [top + 1, bottom - 1].some(y => document.elementFromPoint(x + width / 2, y) !== $(id));
+             }))",
+        );
+    }
+    page.save_viewport("play-message");
+    page.eval("goTo(run.end); drawn()");
 
     page.check(
         "the note can be closed",

@@ -166,6 +166,14 @@ fn only_a_story_with_a_restart_speaks_of_lives_and_hellos() {
         "the step says whom the ack is for, and the legend explains that",
         "/n1c .*ack 1 for n1b/.test($('say').innerText) && /for n1a/.test($('legend').innerText)",
     );
+    page.check_none(
+        "so do its pill, its tooltip and its panel",
+        "goTo(7120); drawAll();
+         const ack = run.messages.find(each => each.from === 0 && each.sent <= t && t < each.end);
+         inspect(ack);
+         all(`#message-${ack.id} :is(text, title), #answer`).map(each => each.textContent)
+           .filter(text => !text.includes('ack 1 for n1b'))",
+    );
 }
 
 /// Finds the links that are drawn, and those of the menu whose streams end up acknowledged.

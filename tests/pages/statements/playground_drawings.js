@@ -133,7 +133,8 @@ const findHeading = ({from, to}) => {
 };
 
 const checkPill = (truth, pill, message) => {
-  const [text, note] = textsOf(`#${pill.id} text`);
+  const texts = textsOf(`#${pill.id} text`);
+  const [text, note] = texts.map(withoutAckFor);
   const [label, numbers] = [contentFacts(truth, message)[1], numberFacts(truth, message)];
   const cross = isLost(truth, message) ? '\u2715' : '';
   expectFacts(
@@ -143,7 +144,12 @@ const checkPill = (truth, pill, message) => {
   );
   if (note) expectFacts('pill', note, numbers);
   expect('pill', pill.classList[1], colourFacts(truth, message));
-  expectFacts('tooltip', pill.querySelector('title').textContent, sendingFacts(truth, message));
+  if (label === 'ack' || note)
+    expect('ack for', readAckFor(texts.join()), findLives(truth, message, 'send')[1]);
+
+  const tooltip = pill.querySelector('title').textContent;
+  expectFacts('tooltip', withoutAckFor(tooltip), sendingFacts(truth, message));
+  checkLives(truth, tooltip, message, 'send');
 
   // Pills make room for each other, a late one waits, and a dropped one stops.
   const {at, from, to, fate, lateBy} = message;
@@ -169,7 +175,9 @@ const checkWireFormat = (truth, message) => {
 
   const yours = message.body.yours ? `n${to} ack ack` : `0 hello n${to} ack replies`;
   const label = truth.isStar ? `n${from} n${to} sends all ${yours}` : '';
-  expectFacts('wire', $('answer').textContent, `${sendingFacts(truth, message)} ${label}`);
+  const answer = $('answer').textContent;
+  expectFacts('wire', withoutAckFor(answer), `${sendingFacts(truth, message)} ${label}`);
+  checkLives(truth, answer, message, 'send');
 };
 
 /** A message has a pill while it is in flight. A lost one may keep it until it has faded. */

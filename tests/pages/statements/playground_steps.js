@@ -150,16 +150,24 @@ const findLives = (truth, message, event) => {
   return [[...ends, ackFor].filter(name => /\d[a-z]/.test(name)), ackFor];
 };
 
+const ACK_FOR = / for (n\d+[a-z])/;
+const readAckFor = text => text.match(ACK_FOR)?.[1] ?? '';
+const withoutAckFor = text => text.replace(ACK_FOR, '');
+
+const checkLives = (truth, words, message, event) => {
+  const [lives, ackFor] = findLives(truth, message, event);
+  expect('life', words.match(/n\d+[a-z]/g) ?? [], lives);
+  expect('ack for', readAckFor(words), ackFor);
+};
+
 const checkMessageSteps = truth => {
   for (const message of truth.shown) {
     const steps = run.sentences.filter(each => each.message?.id === message.id);
     const facts = stepFacts(truth, message);
     for (const step of steps) {
       const [words, event] = [withoutNote(truth, step), eventOf(step)];
-      const [lives, ackFor] = findLives(truth, message, event);
-      expectFacts('step', words.replace(/ for n\d+[a-z]/, ''), facts[event]);
-      expect('life', words.match(/n\d+[a-z]/g) ?? [], lives);
-      expect('ack for', words.match(/ for (n\d+[a-z])/)?.[1] ?? '', ackFor);
+      expectFacts('step', withoutAckFor(words), facts[event]);
+      checkLives(truth, words, message, event);
     }
 
     for (const [event, at] of findTold(truth, message)) {

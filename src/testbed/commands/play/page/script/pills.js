@@ -45,7 +45,7 @@ const measurePill = ({text, note, heading}) => ({
 
 /** @type {(pill: Pill) => void} */
 const drawPill = ({key, kind, text, note, heading, x, y, opacity, message}) => {
-  const look = [kind, text, note, heading].join();
+  const look = [kind, text, note, heading, message?.names?.sender].join();
   let pill = pills.get(key);
   if (!pill || pill.dataset.look !== look) {
     const width = pillWidth(text, heading);
@@ -87,14 +87,15 @@ const MAX_NODES_WITH_NOTES = 7;
 
 /** @type {(message: Message, isLost: boolean) => PillLabel} */
 const labelPill = (message, isLost) => {
-  const {from, to, label, numbers} = message;
+  const {from, to, label, names} = message;
+  const numbers = message.numbers && withAckFor(clip(message.numbers, 24), names);
   const [[x1, y1], [x2, y2]] = [place(from), place(to)];
   const heading = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
-  const content = label === 'ack' ? clip(numbers || label, 24) : label;
+  const content = (label === 'ack' && numbers) || label;
   const hasNote = label !== 'ack' && run.nodes <= MAX_NODES_WITH_NOTES;
   return {
     text: [isLost && '\u2715', tagOf(message), content].filter(Boolean).join(' '),
-    note: hasNote ? clip(numbers, 24) : '',
+    note: hasNote ? numbers : '',
     heading,
   };
 };

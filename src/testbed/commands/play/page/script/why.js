@@ -154,7 +154,8 @@ const showDetails = (title, text, message) => {
   for (const [id, action] of Object.entries({drop, delay, duplicate}))
     $(id).onclick = () => message && action(message);
   $('details').hidden = false;
-  $('details').scrollIntoView({block: 'nearest'});
+  // If the panel does not fit, its top counts.
+  for (const id of ['details', 'subject']) $(id).scrollIntoView({block: 'nearest'});
 };
 
 /** @type {(message: Message) => void} */

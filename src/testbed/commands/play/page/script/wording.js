@@ -163,11 +163,12 @@ const describeNumbers = (body, payload) => {
 /** @type {(message: Message) => Names} */
 const nameEnds = ({from, to}) => ({sender: nameOf(from), receiver: nameOf(to)});
 
+/** @type {(numbers: string, names?: Names) => string} */
+const withAckFor = (numbers, names) => (names?.ackFor ? `${numbers} for ${names.ackFor}` : numbers);
+
 /** @type {(sentence: string, message: Message, names: Names) => string} */
-const withNumbers = (sentence, {numbers, body}, {ackFor}) =>
-  numbers
-    ? `${sentence}: ${numbers}${ackFor ? ` for ${ackFor}` : ''}${describeExtras(body)}`
-    : sentence;
+const withNumbers = (sentence, {numbers, body}, names) =>
+  numbers ? `${sentence}: ${withAckFor(numbers, names)}${describeExtras(body)}` : sentence;
 
 /** @type {(body: any) => string} The fields that a learner has added to the star's delta. */
 const describeExtras = body =>
@@ -199,9 +200,9 @@ const describeRoundTrip = (message, by) => {
   return `${words}, plus the ${delay} ms that ${nameOf(message.to)} holds its ack`;
 };
 
-/** @type {(message: Message, names?: Names) => string} */
-const describeSending = (message, names = nameEnds(message)) => {
-  const {phrase, original, sent} = message;
+/** @type {(message: Message) => string} */
+const describeSending = message => {
+  const {phrase, original, sent, names = nameEnds(message)} = message;
   const sentence = withNumbers(
     `${names.sender} ${original ? 'retransmits' : 'sends'} ${phrase} to ${names.receiver}`,
     message,
@@ -268,5 +269,5 @@ const rewordTranscript = (message, mark, note, names) => {
   if (mark === 'x') return describeDrop(message);
   if (mark === '~') return `${nameOf(message.to)} is down, so ${nameMessage(message)} is queued`;
   if (mark !== 'o') return describeArrival(message, names) + note;
-  return describeSending(message, names) + note + describeMishap(message);
+  return describeSending(message) + note + describeMishap(message);
 };
