@@ -141,10 +141,21 @@ fn a_stale_page_does_not_change_a_restarted_servers_story() {
     page.eval("navigation.onnavigate = event => event.preventDefault(); 0");
 
     let session = Server::start(testbed(DIR.as_ref(), &stop(session, "")));
-    page.eval("post('story', 'nodes 3\\n0 broadcast n1 4242\\n')");
+    page.eval("submit('nodes 3\\n0 broadcast n1 4242\\n')");
     page.check(
         "a new tab gets the server's own story",
         "fetch('.').then(async response => !(await response.text()).includes('n1 4242'))",
+    );
+
+    reload(page);
+    page.check(
+        "the page says that the action was lost, but not its story",
+        "const text = $('restarted')?.innerText; /not carried out/.test(text) && !/Undo/.test(text)",
+    );
+    page.save_viewport("play-restarted");
+    page.check(
+        "the next action works, and ends that note",
+        "giveValue(1).then(() => story.steps.length === 1 && !/not carried out/.test(document.body.innerText))",
     );
     close_session(page, session);
 }
@@ -173,6 +184,11 @@ fn an_open_page_follows_a_restarted_server() {
         page.check(
             &format!("{mode}: the page shows the new run"),
             &format!("document.body.dataset.mode === '{mode}' && !run.requests.length"),
+        );
+        page.check(
+            "it points to Undo, and no action was lost",
+            "sleep(200).then(() => $('restarted')?.innerText)
+               .then(text => /Undo/.test(text) && !/not carried out/.test(text))",
         );
         page.check(
             "Undo has the old story",

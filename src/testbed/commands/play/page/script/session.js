@@ -14,6 +14,7 @@
  * @property {boolean} isPlaying
  * @property {number | null} shownEvent
  * @property {number | null} replayEnd
+ * @property {boolean} [isActionLost]
  */
 
 const PAGE_ID = Math.random();
@@ -49,7 +50,7 @@ const captureSession = () => {
   const source = {page: PAGE_ID, server: DATA.server, initial: DATA.initial};
   const texts = {text: story.text, typed: isEdited() ? editor.value : null};
   const history = {versions, interruptions, typedTexts: typedTexts()};
-  return {...source, ...texts, ...history, t, isPlaying, shownEvent, replayEnd};
+  return {...source, ...texts, ...history, t, isPlaying, shownEvent, replayEnd, isActionLost};
 };
 
 const saveSession = () => {
@@ -78,13 +79,27 @@ const findSession = () => {
 
   // A new `play` opens with the story that it was given, and offers the old one under Undo.
   const typedTexts = [...session.typedTexts, session.typed ?? ''];
-  return {...session, initial: undefined, typed: null, typedTexts};
+  return {...session, initial: undefined, typed: null, typedTexts, isActionLost: false};
 };
 
 /** @type {(session: Session) => void} Keeps later tabs from resuming this session too. */
 const claimSession = ({page}) => {
   const others = readClosedTabs().filter(each => each.page !== page);
   writeStorage('localStorage', others);
+};
+
+/** @type {(saved: Session) => void} Says what a restart of `play` has cost, if anything. */
+const reportRestart = saved => {
+  // The first Undo takes back what is typed.
+  const undo = isEdited() ? 'Undo twice' : 'Undo';
+  const losses = [
+    saved.isActionLost && 'Your last action was not carried out.',
+    saved.text !== story.text && `This is its own story. Press ${undo} to get yours back.`,
+  ].filter(Boolean);
+  if (!losses.length) return;
+
+  setText($('restarted'), ['play has been restarted.', ...losses].join(' '));
+  $('restarted').scrollIntoView({block: 'nearest'});
 };
 
 /** Runs the tab's story, unless the server has a new one, or processes that run one already. */
@@ -107,6 +122,7 @@ const resumeSession = async () => {
   setEditor(saved.typed ?? story.text);
   ({versions} = saved);
   if (saved.text !== story.text) versions.push({text: saved.text, typed: saved.text});
+  if (saved.server !== DATA.server) reportRestart(saved);
   if (saved.text !== story.text || !isSameStart) return;
 
   ({interruptions} = saved);
