@@ -59,12 +59,12 @@ fn check_saved_story(page: &mut Page, name: &str, args: &str, verdict: &str) {
     page.record(&what, passed, if passed { "" } else { &detail });
 }
 
-/// Clicks a message in flight between two nodes. The page finds and clicks it in one step, because
-/// on a busy machine it would move before an external click arrived.
-fn drop_message(page: &mut Page, from: usize, to: usize) {
+/// Clicks a message that is taking values between two nodes. The page finds and clicks it in one
+/// step, because on a busy machine it would move before an external click arrived.
+pub fn drop_message(page: &mut Page, from: usize, to: usize) {
     page.eval(&format!(
         "const find = () => run.messages.find(each => each.from === {from} && each.to === {to} && each.end > t
-             && t > each.sent + 0.1 * run.latency && $('message-' + each.id));
+             && each.payload.length && t > each.sent + 0.1 * run.latency && $('message-' + each.id));
          (async () => {{
            while (!find()) await frame();
            const pill = $('message-' + find().id);

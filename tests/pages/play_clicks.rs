@@ -35,6 +35,24 @@ fn the_first_click_on_a_link_drops_its_next_message() {
          })",
     );
     page.check("nor is a message that arrives before the click", is_marked);
+
+    page.eval(
+        r"window.waitForHellos = () => until(() => run.messages.some(each => each.fate && !isBareHello(each.body))
+            && run.messages.every(each => each.fate));
+          window.waitForLoss = () => until(() => run.messages.find(each => each.fate === 'loss'));
+          openStory('nodes 2\nlatency 400\n').then(() => giveValue(1)).then(undo)
+            .then(() => until(() => !isRestarting)).then(waitForHellos)
+            .then(() => pressLink(0, 1)).then(() => sleep(300)).then(() => giveValue(1)).then(waitForLoss)",
+    );
+    page.check(
+        "the hellos keep their times before the first click, also after Undo",
+        "const [first] = story.steps;
+         run.messages.some(each => !each.isEarly && each.sent > 0 && each.sent < first.at) || story.text",
+    );
+    page.check(
+        "so a replay drops the value too, and no hello",
+        "runStory().then(waitForLoss).then(({payload}) => payload.join() === '11' || story.text)",
+    );
     close_session(page, session);
 }
 

@@ -47,9 +47,16 @@ fn set_skipped_minutes(minutes: u64) {
 fn a_session_records_its_actions_until_it_ends_after_a_day() {
     let page = &mut Page::start();
     let session = play_with_skipping_clock(page);
+    page.eval("until(() => run.responsive.size === 3)");
+    set_skipped_minutes(1);
     page.eval("giveValue(1).then(() => until(() => valuesOf(2).values.length && isQuiet()))");
+    page.check(
+        "the wait for the first click counts for at most 8 s",
+        "const [{at}] = story.steps;
+         7000 < at && at <= 8000 && run.requests[0].t >= at && run.requests[0].t < at + 5000 || at",
+    );
 
-    set_skipped_minutes(90);
+    set_skipped_minutes(91);
     page.eval("until(() => liveNow() > 90 * 60000)");
     for (button, step) in [
         ("cut-2", "cut n2"),
@@ -73,7 +80,7 @@ fn a_session_records_its_actions_until_it_ends_after_a_day() {
     page.save_viewport("play-after-90-minutes");
 
     page.eval("toggleLinks(2)");
-    set_skipped_minutes(24 * 60 + 1);
+    set_skipped_minutes(24 * 60 + 2);
     page.check(
         "after a day the nodes stop, rather than stay cut for good, and the page says what to do",
         "story.steps.length === 5

@@ -6,7 +6,7 @@ use std::fs;
 use hubcast::json::Json;
 
 use crate::page::{DIR, LAPTOP, Page};
-use crate::play::{close_session, open_session, reload, write_node, write_story};
+use crate::play::{close_session, drop_message, open_session, reload, write_node, write_story};
 use crate::processes::Server;
 
 pub const PORT: &str = include_str!("../../src/star.py");
@@ -121,20 +121,57 @@ fn an_action_adds_its_step_to_the_typed_story() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
-fn a_replay_is_announced_and_a_reload_does_not_cut_it_short() {
+fn a_replay_is_announced_and_no_click_or_reload_cuts_it_short() {
     let page = &mut Page::start();
     let session = play(page, PORT, "nodes 2\n");
-    page.eval(r"editor.value = 'nodes 2\n300000 broadcast n0 11\n'; giveValue(1)");
+    page.eval(
+        r"editor.value = 'nodes 2\n300000 broadcast n0 11\n';
+          giveValue(1).then(() => until(() => !isRestarting))",
+    );
     page.check(
         "the headline says how far the replay goes",
         "until(() => /300\\.0/.test($('say').textContent))",
     );
+    page.check(
+        "the clock runs through the silence, and the time that is left runs down",
+        r"until(() => liveNow() > run.end + 1500).then(drawn).then(() => {
+            const [, minutes, seconds] = document.body.innerText.match(/(\d) min (\d+) s left/) ?? [];
+            return t > run.end + 1400 && Math.abs(60 * minutes + +seconds + t / 1000 - 300.5) < 1 || [t, minutes, seconds];
+          })",
+    );
     page.save_viewport("replaying");
 
     reload(page);
+    page.eval("until(() => liveNow() > 0).then(() => window.replayed = bookmark.run)");
+    let goes_on = "ask('lines/0/0').then(answer => !isRestarting && answer.run === replayed)";
     page.check(
         "the next action still goes after the others",
-        "until(() => liveNow() > 0).then(() => giveValue(0)).then(() => story.steps.length === 3 || story.text)",
+        "giveValue(0).then(() => story.steps.length === 3 || story.text)",
+    );
+    page.check("it does not start the replay again", goes_on);
+    page.check(
+        "New is offered beside the time that is left",
+        "$('abandon')?.click(); changes.then(drawn)
+           .then(() => !story.steps.length && !/ left/.test(document.body.innerText))",
+    );
+
+    page.eval(
+        r"editor.value = 'nodes 2\nlatency 2000\n200 broadcast n1 11\n300000 broadcast n0 12\n';
+          giveValue(1).then(() => until(() => !isRestarting)).then(() => replayed = bookmark.run)",
+    );
+    drop_message(page, 1, 0);
+    page.check(
+        "a click drops a delta in flight, and the replay keeps its end",
+        "changes.then(() => until(() => run.messages.find(each => each.fate === 'loss')))
+           .then(({payload}) => payload.join() === '11' && story.steps.length === 4
+             && / left/.test(document.body.innerText) || story.text)",
+    );
+    page.check("nor does that start it again", goes_on);
+
+    page.check(
+        "Run says what the nodes are waiting for",
+        r"openStory('nodes 2\nlatency 400\n8000 broadcast n1 11\n').then(() => until(() =>
+            /next step.*8\.000/.test($('say').textContent) || run.requests.length)).then(() => !run.requests.length)",
     );
     close_session(page, session);
 }
@@ -145,7 +182,10 @@ fn every_quick_action_counts() {
     check_both(|page| {
         for (actions, steps) in [
             ("giveValue(1), giveValue(2)", "n1 11,n2 12"),
-            ("goTo(0), giveValue(1), giveValue(1)", "n1 11,n1 13,n1 14"),
+            (
+                "goTo(story.steps[0].at), giveValue(1), giveValue(1)",
+                "n1 11,n1 13,n1 14",
+            ),
             ("toggleNode(2), toggleNode(2)", "kill n2,start n2"),
             ("toggleLinks(1), undo(), giveValue(0)", "start n2,n0 15"),
         ] {

@@ -532,7 +532,8 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     session.wait(|state| state.contains("topology_ok") || state.contains("\"run\":1"));
     let act = |step: &str, story: &str| session.act("now", step, story).unwrap().0;
     let story = act("broadcast n0 11", begin);
-    assert_eq!(story, "nodes 3\nlatency 2000\n0 broadcast n0 11\n");
+    let at = story.strip_circumfix(begin, " broadcast n0 11\n").unwrap();
+    let loss = format!("\n{at} lose n0 n2\n");
 
     // One of its two messages is dropped, and the node does not retransmit.
     let is_message = |line: &&Json<'_>| {
@@ -544,7 +545,7 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     let message = array_field(&state, "lines").iter().find(is_message);
     let id = int_field(message.unwrap(), "id").unwrap();
     let story = act(&format!("lose {id}"), &story);
-    story.assert_contains("\n0 lose n0 n2\n");
+    story.assert_contains(&loss);
     let again = session.act("now", &format!("lose {id}"), &story);
     assert!(again.is_err_and(|error| error.contains("already drops")));
     session.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));

@@ -6,15 +6,15 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use crate::recording::reader::Recorded;
-use crate::story::{Action, Interception, Pick, Story};
+use crate::story::{Action, Interception, Pick, Story, round_up_to_millis};
 use crate::world::network::MessageFault;
 
 /// Messages on a link that are closer together than this form a group. Their exact timing can vary
 /// from run to run.
 const GROUP_GAP: Duration = Duration::from_millis(40);
 
-/// How far ahead of a message the step that takes it may be placed.
-const MAX_LEAD: Duration = Duration::from_millis(300);
+/// How much sooner a message that no step has caused may be sent in another run.
+const LEAD: Duration = Duration::from_millis(300);
 
 /// The error for a message that [`read_sent`] lacks.
 const NO_SUCH_MESSAGE: &str = "there is no such message, or it was sent before the story began";
@@ -94,7 +94,7 @@ fn find_taken<'a>(
 
 /// Adds a step at `at`, rounded up to a millisecond, after any other steps at that time.
 pub fn add_step(story: &str, at: Duration, step: &str) -> String {
-    let at = at.as_micros().div_ceil(1000) as u64;
+    let at = round_up_to_millis(at).as_millis() as u64;
     insert(story, &format!("{at} {step}"), |time| time > at)
 }
 
@@ -136,22 +136,29 @@ impl Group {
     }
 
     /// A time that should still fall just before this group if the timing varies in another run.
-    fn safe_time_before(&self, story: &str) -> Duration {
-        let early = self.start.saturating_sub(MAX_LEAD);
-        if let Some(previous) = self.previous_message {
-            let middle_of_pause = previous + (self.start - previous) / 2;
-            return early.max(middle_of_pause);
+    /// The group is from the node `src`.
+    fn safe_time_before(&self, story: &Story, src: usize) -> Duration {
+        // A step since the link's last message may have caused this one. A node with a slow tick
+        // can then send it at any time after that step.
+        let pause_start = self.previous_message.map(|it| it + GROUP_GAP);
+        let mut steps = story
+            .actions
+            .iter()
+            .map(|(time, action)| (*time - Instant::ZERO, action))
+            .filter(|(time, _)| Some(*time) > pause_start && *time <= self.start);
+
+        let is_write_to_src = |action: &Action| {
+            action.target_node() == Some(src) && !matches!(action, Action::Read(_))
+        };
+        if let Some((time, _)) = steps.clone().rfind(|(_, action)| is_write_to_src(action)) {
+            return time;
         }
 
-        // The link's first message may be triggered by the preceding step, and could be sent sooner
-        // in another run.
-        let preceding_step = story
-            .lines()
-            .filter_map(time_of)
-            .map(Duration::from_millis)
-            .take_while(|step| *step <= self.start)
-            .last();
-        preceding_step.map_or(early, |step| early.min(step))
+        // Any other step may be unrelated, so keep away from the link's last message too.
+        let early = self.start.saturating_sub(LEAD);
+        let early = steps.next_back().map_or(early, |(time, _)| early.min(time));
+        let middle_of_pause = self.previous_message.map(|it| it + (self.start - it) / 2);
+        early.max(middle_of_pause.unwrap_or_default())
     }
 }
 
@@ -162,7 +169,7 @@ impl Group {
 /// that n1 sends to n0 from 700 ms on. The step goes into the pause before the message's [`Group`],
 /// so that it hits the same message in another run.
 pub fn add_interception(
-    story: &str,
+    story: &Story,
     sent: &[Sent],
     id: u64,
     fault: MessageFault,
@@ -173,14 +180,16 @@ pub fn add_interception(
     }
 
     let group = Group::of(message, sent);
-    let at = group.safe_time_before(story).as_millis() as u64;
+    let at = group.safe_time_before(story, message.src).as_millis() as u64;
     let step = Interception {
         src: message.src,
         dest: message.dest,
         pick: Pick::Nth(group.position),
         fault,
     };
-    Ok(insert(story, &format!("{at} {step}"), |time| time >= at))
+    Ok(insert(&story.text, &format!("{at} {step}"), |time| {
+        time >= at
+    }))
 }
 
 /// Inserts a line before the first step whose time satisfies `is_later`, or at the end.
@@ -252,7 +261,8 @@ mod tests {
             is_taken: false,
         };
         let messages = [sent(1, 0), sent(4, 1000), sent(5, 1001), sent(8, 1100)];
-        let add_loss = |sent: &[Sent], id| add_interception(STORY, sent, id, MessageFault::Lose);
+        let story = STORY.parse().unwrap();
+        let add_loss = |sent: &[Sent], id| add_interception(&story, sent, id, MessageFault::Lose);
         let loss = |id| add_loss(&messages, id).unwrap();
         loss(1).assert_contains("\n0 lose n1 n0\n");
         loss(4).assert_contains("11\n700 lose n1 n0\n700 kill");
@@ -261,5 +271,33 @@ mod tests {
         assert_eq!(add_loss(&messages, 9), Err(NO_SUCH_MESSAGE));
         let slow = add_loss(&[sent(1, 650)], 1).unwrap();
         slow.assert_contains("3\n0 lose n1 n0\n0 broadcast");
+    }
+
+    #[test]
+    fn a_drop_begins_no_later_than_the_step_that_may_have_caused_its_message() {
+        for (steps, previous, expected) in [
+            // A slow tick may come at any time after the request, also on a busy link.
+            ("8000 broadcast n1 11", 400, 8000),
+            ("8000 broadcast n1 11", 7900, 8000),
+            ("8800 broadcast n1 11", 7900, 8800),
+            ("8000 broadcast n1 11\n8500 broadcast n2 12", 400, 8000),
+            // Any other step may have caused it too, or only happen to precede it.
+            ("8000 broadcast n2 11", 400, 8000),
+            ("8890 read n1", 400, 8600),
+            ("8000 broadcast n2 11", 7900, 8400),
+            // This request has had its message.
+            ("8000 broadcast n1 11", 8001, 8600),
+        ] {
+            let sent = [previous, 8900].map(|at| Sent {
+                id: at,
+                at: Duration::from_millis(at),
+                src: 1,
+                dest: 0,
+                is_taken: false,
+            });
+            let story = steps.parse().unwrap();
+            let text = add_interception(&story, &sent, 8900, MessageFault::Lose).unwrap();
+            text.assert_contains(&format!("{expected} lose n1 n0\n"));
+        }
     }
 }

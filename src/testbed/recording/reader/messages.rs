@@ -11,6 +11,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use hubcast::json::Json;
+use hubcast::time::Instant;
 
 use super::body::Body;
 use super::{Fate, Message, Outage, Partition, Party, Passage, Passages, Recorded, Unread};
@@ -109,14 +110,24 @@ impl<'a> Recorded<'a> {
             kinds: BTreeSet::new(),
         };
         let mut index_by_id: BTreeMap<u64, usize> = BTreeMap::new();
+        let mut first_after_begin = None;
 
         stream.for_each(|entry| {
             let now = Mark {
                 index: entry.index,
                 time: self.since_begin(entry.time),
             };
+            if now.time > Instant::ZERO {
+                first_after_begin.get_or_insert(now.index);
+            }
 
             match entry.event {
+                // In `play`, this line may follow the first seconds of its story.
+                RunEvent::Begin => {
+                    let index = first_after_begin.unwrap_or(now.index);
+                    self.is_story = true;
+                    self.began = Mark { index, ..now };
+                }
                 RunEvent::Send { id, message } => {
                     let message = self.read_message(id, now, message, entry.span, &mut bodies);
                     if let Some(message) = message {
@@ -246,11 +257,7 @@ impl<'a> Recorded<'a> {
                 self.flood = Some(flood);
             }
 
-            // A story began, the testbed closed the nodes' stdin, or the file hit its size limit.
-            RunEvent::Begin => {
-                self.is_story = true;
-                self.began = now;
-            }
+            // The counts start over, the testbed closed the nodes' stdin, or the file is full.
             RunEvent::ResetCounts => self.first_counted = self.messages.len(),
             RunEvent::InputEnd => self.input_ended = Some(now),
             RunEvent::Truncated => self.is_truncated = true,

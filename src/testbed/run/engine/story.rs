@@ -10,7 +10,7 @@ use super::{Engine, Mode, Phase};
 use crate::recording::event::RunEvent;
 use crate::recording::writer::describe_size_limit;
 use crate::run::result::ServerMessages;
-use crate::story::{Action, MAX_TIME};
+use crate::story::{Action, MAX_TIME, round_up_to_millis};
 use crate::support::failure::{Failure, FailureKind};
 use crate::world::nemesis::{FaultStart, FaultType, Kind, Victims};
 use crate::world::network::DropReason;
@@ -147,22 +147,20 @@ impl Engine<'_> {
 
     /// The story time of a step that the user enters `now`, rounded up to a whole millisecond.
     fn find_step_time(&self, now: Instant) -> Duration {
-        if self.schedule.waits_for_input() {
-            return Duration::ZERO;
-        }
-        Duration::from_millis((now - self.story_start()).as_micros().div_ceil(1000) as u64)
+        let start = self.story_start() + self.schedule.find_skipped_wait(now);
+        round_up_to_millis(now - start)
     }
 
-    /// Starts the story's clock, if it waits for the user's first step.
+    /// Begins the story, if it waits for the user's first step. Its beginning is then in the past.
     fn end_wait_for_input(&mut self, now: Instant) -> Result<(), Failure> {
         if self.schedule.waits_for_input() {
             self.schedule.end_wait_for_input(now);
-            self.begin_story(now)?;
+            self.begin_story(self.story_start())?;
         }
         Ok(())
     }
 
-    /// Executes one step, and returns what to tell the user: the story time at which the step ran,
+    /// Executes one step, and returns what to tell the user: the story time at which the step runs,
     /// or a [`StepReport::Err`] that says why it had no effect. The run goes on in both cases.
     ///
     /// A [`Failure`] ends the run, which is also how the step `End` takes effect.
@@ -171,10 +169,17 @@ impl Engine<'_> {
         now: Instant,
         step: InteractiveStep,
     ) -> Result<StepReport, Failure> {
-        let story_time = self.find_step_time(now);
+        let story_time = match step {
+            InteractiveStep::Step(Some(at), _) => round_up_to_millis(at),
+            _ => self.find_step_time(now),
+        };
         match step {
-            InteractiveStep::Step(check) => {
-                let action = match self.accept_step(now, check) {
+            InteractiveStep::Step(None, _) if now < self.story_start() => {
+                let reason = "the nodes are still warming up; try again in a moment";
+                return Ok(StepReport::Err(reason.into()));
+            }
+            InteractiveStep::Step(_, check) => {
+                let action = match self.accept_step(now, story_time, check) {
                     Ok(action) => action,
                     Err(reason) => return Ok(StepReport::Err(reason)),
                 };
@@ -204,12 +209,12 @@ impl Engine<'_> {
         Ok(StepReport::Ok(story_time))
     }
 
-    /// Returns the user's action, or why it cannot be performed `now`.
-    fn accept_step(&self, now: Instant, check: StepCheck) -> Result<Action, String> {
-        if now < self.story_start() {
-            return Err("the nodes are still warming up; try again in a moment".into());
+    /// Returns the action that the user enters `now`, or why it cannot be performed `at` that time.
+    fn accept_step(&self, now: Instant, at: Duration, check: StepCheck) -> Result<Action, String> {
+        if at < self.find_step_time(now) {
+            return Err("that time has passed".into());
         }
-        let action = check(self.find_step_time(now))?;
+        let action = check(at)?;
 
         // Without a free client, `perform` would end the run.
         if let Some(node) = action.target_node() {

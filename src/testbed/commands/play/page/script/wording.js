@@ -12,6 +12,11 @@ const isListOfLists = value => Array.isArray(value) && value.every(Array.isArray
 
 /** @type {(at: number) => string} */
 const seconds = at => `${(at / 1000).toFixed(3)}\u00a0s`;
+/** @type {(time: number) => string} Rounds milliseconds up, as in "4 min 58 s". */
+const minutesAndSeconds = time => {
+  const total = Math.ceil(time / 1000);
+  return total < 60 ? `${total} s` : `${Math.floor(total / 60)} min ${total % 60} s`;
+};
 /** @type {(count: number, noun: string) => string} */
 const plural = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
 /** @type {(word: string) => string} */
