@@ -153,6 +153,11 @@ fn a_note_hides_neither_the_table_nor_a_messages_buttons() {
              }))",
         );
     }
+    page.check(
+        "so is all of its JSON",
+        "const {x, bottom} = $('wire').getBoundingClientRect();
+         document.elementFromPoint(x + 20, bottom - 2) === $('wire')",
+    );
     page.save_viewport("play-message");
     page.eval("goTo(run.end); drawn()");
 

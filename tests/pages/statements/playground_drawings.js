@@ -175,7 +175,7 @@ const checkWireFormat = (truth, message) => {
 
   const yours = message.body.yours ? `n${to} ack ack` : `0 hello n${to} ack replies`;
   const label = truth.isStar ? `n${from} n${to} sends all ${yours}` : '';
-  const answer = $('answer').textContent;
+  const answer = textsOf('#answer, #fields').join(' ');
   expectFacts('wire', withoutAckFor(answer), `${sendingFacts(truth, message)} ${label}`);
   checkLives(truth, answer, message, 'send');
 };

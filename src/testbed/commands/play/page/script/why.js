@@ -150,6 +150,7 @@ const showDetails = (title, text, message) => {
         ).replace(/\n */g, ' ')
       : '',
   );
+  setText($('fields'), message ? explainLabel(message) : '');
   $('mishaps').hidden = !message || !canDisturb(message) || !isSent(message) || isSettled(message);
   for (const [id, action] of Object.entries({drop, delay, duplicate}))
     $(id).onclick = () => message && action(message);
@@ -162,7 +163,7 @@ const showDetails = (title, text, message) => {
 const inspect = message =>
   showDetails(
     `Message sent at ${seconds(message.sent)}`,
-    describeSending(message) + describeMishap(message) + explainLabel(message),
+    describeSending(message) + describeMishap(message),
     message,
   );
 

@@ -191,7 +191,7 @@ const explainLabel = ({from, to, body}) => {
     ? `\u201cyours\u201d is the incarnation of n${to} that the ack is for. Any other ignores the ack.`
     : `\u201cyours\u201d is 0, which makes this a hello: n${to} ignores its ack, and replies in any case.`;
   return (
-    `. \u201cincarnation\u201d is a random number that n${from} picks when it starts. ` +
+    `\u201cincarnation\u201d is a random number that n${from} picks when it starts. ` +
     `If it changes, the link starts over: n${to} sends all its values again. ${yours}`
   );
 };
