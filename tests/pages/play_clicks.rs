@@ -50,7 +50,12 @@ fn the_first_click_on_a_link_drops_its_next_message() {
          run.messages.some(each => !each.isEarly && each.sent > 0 && each.sent < first.at) || story.text",
     );
     page.check(
-        "so a replay drops the value too, and no hello",
+        "slow motion hurries through the hellos",
+        "goTo(0); isPlaying = true; speedMenu.value = '0.02'; advance(500); advance(600);
+         t >= story.steps[0].at && t < story.steps[0].at + 50 || t",
+    );
+    page.check(
+        "a replay drops the value too, and no hello",
         "runStory().then(waitForLoss).then(({payload}) => payload.join() === '11' || story.text)",
     );
     close_session(page, session);

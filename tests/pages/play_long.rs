@@ -10,7 +10,7 @@ use crate::play::{close_session, open_server, write_node, write_story};
 use crate::play_processes::{PORT, play};
 use crate::processes::{Server, root, shell, testbed};
 
-/// Opens a session with three ports, on a server with the clock of `skipping_clock.rs`.
+/// Opens a session with three ports that log each turn, on a server with the clock of `skipping_clock.rs`.
 fn play_with_skipping_clock(page: &mut Page) -> Server {
     let library = format!("{DIR}/skipping_clock.so");
     let compiled = Command::new("rustc")
@@ -21,7 +21,9 @@ fn play_with_skipping_clock(page: &mut Page) -> Server {
     assert!(compiled.unwrap().success());
     set_skipped_minutes(0);
 
-    write_node("port.py", PORT);
+    let turns = "for lines in turns():";
+    let logging = format!("{turns}\n    os.write(2, b'turn\\n')");
+    write_node("port.py", &PORT.replace(turns, &logging));
     let node = write_node(
         "port.sh",
         "#!/bin/sh\nunset LD_PRELOAD\nexec \"${0%sh}py\"\n",
@@ -49,11 +51,16 @@ fn a_session_records_its_actions_until_it_ends_after_a_day() {
     let session = play_with_skipping_clock(page);
     page.eval("until(() => run.responsive.size === 3)");
     set_skipped_minutes(1);
+    page.eval("const before = run.logs.length; until(() => run.logs.length > before + 9)");
     page.eval("giveValue(1).then(() => until(() => valuesOf(2).values.length && isQuiet()))");
     page.check(
         "the wait for the first click counts for at most 8 s",
         "const [{at}] = story.steps;
          7000 < at && at <= 8000 && run.requests[0].t >= at && run.requests[0].t < at + 5000 || at",
+    );
+    page.check(
+        "stderr from just before that click gets its time",
+        "run.logs.some(({at}) => at > 0 && at < story.steps[0].at - 300)",
     );
 
     set_skipped_minutes(91);

@@ -157,7 +157,7 @@ fn a_replay_is_announced_and_no_click_or_reload_cuts_it_short() {
 
     page.eval(
         r"editor.value = 'nodes 2\nlatency 2000\n200 broadcast n1 11\n300000 broadcast n0 12\n';
-          giveValue(1).then(() => until(() => !isRestarting)).then(() => replayed = bookmark.run)",
+          giveValue(1).then(() => until(() => run.requests.length)).then(() => replayed = bookmark.run)",
     );
     drop_message(page, 1, 0);
     page.check(
