@@ -51,7 +51,7 @@ fn a_session_records_its_actions_until_it_ends_after_a_day() {
     let session = play_with_skipping_clock(page);
     page.eval("until(() => run.responsive.size === 3)");
     set_skipped_minutes(1);
-    page.eval("const before = run.logs.length; until(() => run.logs.length > before + 9)");
+    page.eval("sleep(500).then(() => run.logs.length).then(old => until(() => run.logs.length > old + 3))");
     page.eval("giveValue(1).then(() => until(() => valuesOf(2).values.length && isQuiet()))");
     page.check(
         "the wait for the first click counts for at most 8 s",

@@ -134,9 +134,9 @@ fn a_replay_is_announced_and_no_click_or_reload_cuts_it_short() {
     );
     page.check(
         "the clock runs through the silence, and the time that is left runs down",
-        r"until(() => liveNow() > run.end + 1500).then(drawn).then(() => {
+        r"until(() => t > run.end + 1400).then(() => {
             const [, minutes, seconds] = document.body.innerText.match(/(\d) min (\d+) s left/) ?? [];
-            return t > run.end + 1400 && Math.abs(60 * minutes + +seconds + t / 1000 - 300.5) < 1 || [t, minutes, seconds];
+            return Math.abs(60 * minutes + +seconds + t / 1000 - 300.5) < 1 || [t, minutes, seconds];
           })",
     );
     page.save_viewport("replaying");

@@ -94,7 +94,7 @@ const reportRestart = saved => {
   const undo = isEdited() ? 'Undo twice' : 'Undo';
   const losses = [
     saved.isActionLost && 'Your last action was not carried out.',
-    saved.text !== story.text && `This is its own story. Press ${undo} to get yours back.`,
+    saved.text !== story.text && `It has replaced your story. Press ${undo} to get that back.`,
   ].filter(Boolean);
   if (!losses.length) return;
 
