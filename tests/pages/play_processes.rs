@@ -61,8 +61,8 @@ fn a_typed_story_is_never_lost() {
             &format!("choose('typed', $('typed').options[1].value); {is_back}"),
         );
 
-        // After a reload, a port's streams may still move the button from under a mouse.
-        page.eval("editor.value = editor.value.replace('heel', 'kill n0'); $('again').click()");
+        page.eval("editor.value = editor.value.replace('heel', 'kill n0')");
+        page.click("again");
         page.check(
             "Run starts it at its first caption",
             "changes.then(drawn).then(() => story.nodes === 2 && (DATA.isLive || $('say').textContent === 'Hello.'))",
@@ -382,10 +382,9 @@ fn a_click_during_a_replay_replaces_the_later_steps() {
     let story = "nodes 3\nlatency 400\n0 broadcast n1 11\n6000 say Later.\n6000 kill n2\n";
     let session = play(page, PORT, story);
     page.eval("until(() => run.messages.length).then(() => toggleNode(2))");
-    // A busy machine performs a step late, but the time on screen would be off by more.
     page.check(
         "the story has the kill when it happened",
-        "until(() => run.outages.length).then(() => story.steps.length === 2 && Math.abs(story.steps[1].at - run.outages[0].t) < LIVE_DELAY / 2 || story.text)",
+        "until(() => run.outages.length).then(() => story.steps.length === 2 && Math.abs(story.steps[1].at - run.outages[0].t) < 2 || story.text)",
     );
     page.check(
         "the nodes go through no later step",
