@@ -208,3 +208,22 @@ fn a_story_that_the_node_cannot_serve_fails() {
         trace_story(&dir, "0 kill n1\n10 broadcast n1 11\n", "--bin star"),
     );
 }
+
+mod cpu_bound {
+    use crate::*;
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn the_added_latency_leaves_time_for_a_long_final_poll() {
+        let source = quote(root().join("tests/designs/kafka.rs"));
+        let args = "test -w kafka --virtual --node-count 1 --rate 1000 --time-limit 6 --key-count 1 \
+                    --max-writes-per-key 5000";
+        let mut command = testbed(&empty_dir("long-poll"), &format!("{args} --bin {source}"));
+        run_command(0, command.env("DESIGN", "kafka-slots"));
+
+        // The design stops after 3 s, and would then need a second poll for its 3000 calls.
+        let history = read("long-poll/target/runs/test-kafka/history.jsonl");
+        let is_final_poll = |it: &&str| it.contains(r#""final":true"#) && it.contains(r#""poll""#);
+        assert_eq!(history.lines().filter(is_final_poll).count(), 1);
+    }
+}

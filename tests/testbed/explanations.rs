@@ -171,3 +171,38 @@ fn a_storys_verdict_leads_with_its_wrong_sum_and_ignores_its_traffic() {
     stdout.assert_contains("init_ok");
     stdout.assert_lacks("per operation");
 }
+
+#[test]
+fn the_printed_trace_tells_of_the_anomaly_in_the_verdict() {
+    let crash = "crash -w txn-rw-register --bin hubcast --virtual --volatile --time-limit 3 \
+                 --nemesis kill";
+    let forgets = "--nemesis-kind all --node-count 5 --rate 1 --seed 2 \
+                   --consistency-models read-uncommitted";
+    let goes_back = "--nemesis-kind one --nemesis-interval 0.3 --node-count 3 --rate 50 --seed 1";
+
+    for (options, words) in [
+        (forgets, "no final read has a value"),
+        (goes_back, "went back in time"),
+    ] {
+        let dir = empty_dir("named-anomaly");
+        let screen = run_command(1, testbed(&dir, &format!("{crash} {options}"))).stdout;
+        screen.after("\nFAIL:").unwrapped().assert_contains(words);
+
+        let args = screen.after("\ntrace:").between(" trace ", "\n");
+        let traced = run_command(0, testbed(&dir, &format!("trace {args}"))).stdout;
+        traced.unwrapped().assert_contains(words);
+    }
+}
+
+#[test]
+fn the_report_and_the_terminal_count_a_logs_lists_alike() {
+    let args = "workload kafka --bin hubcast --virtual --node-count 2 --time-limit 3 --rate 100";
+    let screen = run(0, "list-counts", args).stdout.unwrapped();
+    let (figures, _) = screen.split_once(" list_committed_offsets").unwrap();
+    let count = figures.rsplit(' ').next().unwrap();
+
+    let report = read("list-counts/target/runs/workload-kafka/report.html");
+    report.assert_contains(&format!(
+        r#""name":"list_committed_offsets","count":{count},"#
+    ));
+}

@@ -462,3 +462,15 @@ fn a_correct_counters_trace_shows_the_drop_and_blames_no_read() {
         traced.output.assert_lacks("sent no message");
     }
 }
+
+#[test]
+fn a_story_of_transactions_ends_with_one_read_of_each_node() {
+    let dir = empty_dir("single-final-read");
+    crate::run_command(
+        0,
+        trace_story(&dir, "nodes 3\n0 txn n1 w 1 6", "--bin hubcast"),
+    );
+
+    let history = crate::read("single-final-read/target/runs/trace/history.jsonl");
+    history.assert_count(r#""final":true"#, 3);
+}

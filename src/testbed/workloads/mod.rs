@@ -26,6 +26,7 @@
 //! steps.
 
 mod anomaly_kind;
+mod batches;
 pub mod broadcast;
 mod contradiction;
 pub mod counter;

@@ -103,9 +103,12 @@ pub struct Profile {
     pub has_final_marks: bool,
     /// The mean time between a client's crashes; `None` if clients never crash.
     pub crash_interval: Option<Duration>,
-    /// The schedule for final operations. Without one, each starts as soon as the previous one
-    /// succeeds.
+    /// The schedule for Maelstrom's final operations. Without one, each starts as soon as the
+    /// previous one succeeds.
     pub repetition: Option<Repetition>,
+    /// The kinds of request that the nodes get at the very end, to check the testbed's own rules.
+    /// Each kind waits until all nodes are done with the one before.
+    pub extra_kinds: &'static [Kind],
 }
 
 impl Profile {
@@ -121,6 +124,7 @@ impl Profile {
             has_final_marks: false,
             crash_interval: None,
             repetition: None,
+            extra_kinds: &[],
         }
     }
 

@@ -24,6 +24,7 @@
 //! | [`set`] | explanations for `broadcast` and `g-set` |
 //! | [`witness`] | conflicting operations, for all other workloads |
 //! | [`operation`] | the operation that triggers any other problem |
+//! | [`commits`] | `kafka`'s last lists of committed offsets |
 //! | [`timeline`] | the messages surrounding a set of operations, for any protocol |
 //! | [`unanswered`] | requests without a reply, and nodes that stop replying |
 //! | [`wakeup`] | replies that wait for the node's next line |
@@ -32,6 +33,7 @@
 //! | [`diagram`], [`lane_mark`], [`text`] | an explanation as a space-time diagram with sentences |
 
 pub mod availability;
+mod commits;
 pub mod diagram;
 pub mod ending;
 mod fields;
@@ -64,7 +66,7 @@ use crate::workloads::{FindingKind, ProblemGroup, ProblemId};
 use diagram::Sentence;
 pub use lane_mark::LaneMark;
 pub use text::omit_error;
-use timeline::Timeline;
+use timeline::{Exchanges, Timeline};
 use witness::Witnesses;
 
 /// The maximum number of causes reported per run.
@@ -339,6 +341,15 @@ pub fn broken_rule(run: &Recorded<'_>, problems: &ProblemGroup, command: &str) -
 /// The cause to report when too many operations were unsuccessful.
 pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Option<Cause> {
     availability::explain(run).map(|explanation| Cause::new(explanation, command))
+}
+
+/// The cause that shows a final request on which a client has given up, if there is one.
+pub fn unanswered_final_request(run: &Recorded<'_>, command: &str) -> Option<Cause> {
+    if availability::find_failed_final(run).is_some() {
+        return unsuccessful_operations(run, command);
+    }
+    let explanation = commits::explain_unanswered(&Exchanges::new(run))?;
+    Some(Cause::new(explanation, command))
 }
 
 /// The cause for timeouts in a flood whose recording is too large to analyse.

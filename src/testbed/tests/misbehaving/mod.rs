@@ -15,6 +15,7 @@
 //! $ SEEDS=30 cargo test --bin testbed misbehaving -- --include-ignored
 //! ```
 
+mod added_requests;
 mod agreement;
 mod broadcast;
 mod bug;

@@ -262,6 +262,7 @@ fn the_average_that_explains_a_low_rate_includes_errors() {
         let average = |has_errors: bool| {
             let counted = operations
                 .iter()
+                .filter(|it| !it.is_final)
                 .filter(|it| has_errors || it.outcome == Completion::Ok);
             let times = Vec::from_iter(counted.filter_map(|it| it.duration()));
             duration(times.iter().sum::<Duration>() / times.len() as u32)

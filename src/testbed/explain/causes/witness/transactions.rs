@@ -35,7 +35,8 @@ pub struct Transactions<'a> {
 /// The contradictions under one model, indexed by transaction.
 struct Violations {
     problems: Problems,
-    /// The index of the smallest contradiction that each transaction is part of.
+    /// The index of the smallest contradiction that each transaction is part of. As in the verdict,
+    /// a wrong reply goes before missing data.
     smallest: BTreeMap<OperationId, usize>,
 }
 
@@ -45,7 +46,10 @@ impl Violations {
         let problems = replay(run, consistency).problems;
 
         let mut by_size: Vec<_> = problems.contradictions().iter().enumerate().collect();
-        by_size.sort_by_key(|(_, found)| found.operations.len());
+        by_size.sort_by_key(|(_, found)| {
+            let is_absence = found.kind.finding_kind().is_absence();
+            (is_absence, found.operations.len())
+        });
 
         let mut smallest = BTreeMap::new();
         for (index, found) in by_size {

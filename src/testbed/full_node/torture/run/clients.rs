@@ -184,8 +184,12 @@ impl Clients {
         options.workload = plan.config.workload;
         options.nodes.count = plan.nodes;
 
+        // There are only a few final operations, and our node reads any number of keys in time.
+        let mut load = options.create_load();
+        load.widen_final_reads();
+
         Clients {
-            load: options.create_load(),
+            load,
             substitutes: plan.substitutes.clone(),
             write_order: plan.is_later_write_sure_to_win().then(WriteOrder::default),
             groups: (0..plan.nodes)

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::{HistoryAnalysis, Txn, Value, format_value};
-use crate::workloads::Boundary;
+use crate::workloads::{Boundary, FindingKind, Place, Rule};
 
 /// The version that each node holds, by (node, key).
 type HeldVersions<'a> = BTreeMap<(&'a str, i64), Value>;
@@ -100,11 +100,14 @@ impl<'a> HistoryAnalysis<'a> {
 
             let (reader, key) = (read.reader, read.key);
             let node = self.txns[reader].replying_node();
-            self.problems.add_stricter(format!(
+            let text = format!(
                 "T{reader} at {node} went back in time: it read {} from key {key}, but {node} \
                  already had the newer {held}",
                 format_value(read.returned)
-            ));
+            );
+            let (kind, place) = (FindingKind::WrongReply, Place::new(node, key));
+            self.problems
+                .add_finding_at(Rule::Stricter, kind, place, text);
         }
     }
 }
