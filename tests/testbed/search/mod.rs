@@ -1,9 +1,11 @@
 //! Searches for wrong verdicts: runs random stories and options through the real commands, in
 //! virtual time, and checks each result against the manual, and the traces and pictures against the
-//! recording.
+//! recording. The nodes are our own, and those in `tests/designs/`.
 //!
 //! `SEEDS=1000-6000 ./run.sh test-long wrong_verdicts` tries other seeds.
 
+mod added;
+mod designs;
 mod pictures;
 mod recording;
 mod rules;
@@ -42,6 +44,15 @@ fn search_runs(name: &str, seeds: Range<u64>) {
     }
 }
 
+fn search_designs(seeds: Range<u64>) {
+    let builds = empty_dir("design-builds");
+    for seed in seeds {
+        if let Err(problem) = designs::Trial::draw(seed).check(&empty_dir("designs"), &builds) {
+            panic!("seed {seed}: {problem}");
+        }
+    }
+}
+
 #[test]
 fn a_few_random_stories_get_the_right_verdict() {
     search_stories("few-stories", 0..8);
@@ -70,6 +81,12 @@ mod cpu_bound {
     #[ignore = "slow: ./run.sh test-long"]
     fn search_runs_for_wrong_verdicts() {
         super::search_runs("runs", seeds(full_or_reduced("2000", "200")));
+    }
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn search_designs_for_wrong_verdicts() {
+        super::search_designs(seeds(full_or_reduced("960", "96")));
     }
 
     #[test]

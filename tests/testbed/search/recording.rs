@@ -39,17 +39,22 @@ impl Recording {
         if !dir.join("results.json").exists() {
             return Err(String::from_utf8(output.stderr).unwrap());
         }
+        let screen = String::from_utf8(output.stdout).unwrap();
+        Ok(Recording::read(&dir, output.status.code(), screen))
+    }
 
+    /// Reads the run in `dir`, whose command has ended with this `status` and `screen`.
+    pub fn read(dir: &Path, status: Option<i32>, screen: String) -> Recording {
         let mut recording = Recording {
             begin_in_results: 0,
-            status: output.status.code(),
-            screen: String::from_utf8(output.stdout).unwrap(),
+            status,
+            screen,
             results: read_lines(&dir.join("results.json")).remove(0),
             history: read_lines(&dir.join("history.jsonl")),
             messages: read_lines(&dir.join("messages.jsonl")),
         };
         recording.start_clock_with_story();
-        Ok(recording)
+        recording
     }
 
     fn start_clock_with_story(&mut self) {

@@ -6,6 +6,7 @@ use hubcast::workload_name::Name;
 
 use crate::processes::testbed;
 use crate::random::Random;
+use crate::search::added;
 use crate::search::recording::Recording;
 use crate::search::traces::{Claim, find_false_claim};
 
@@ -13,19 +14,9 @@ use crate::search::traces::{Claim, find_false_claim};
 /// the problem. Do not add one to make a seed pass; find out whose bug it is.
 type Exception = (&'static [&'static str], &'static str);
 
-/// Exceptions for a run of any length.
-const EXCEPTIONS: &[Exception] = &[
-    // A rare type of request may only ever reach nodes that are down.
-    (&["--nemesis"], "timed out while the testbed had killed"),
-];
-
-/// Exceptions for a run that proves too little. A longer run must not need them.
+/// Exceptions for a run that proves too little, as when a fault lasts for the whole load. A longer
+/// run must not need them.
 const TOO_LITTLE: &[Exception] = &[
-    // Maelstrom wants one success of each kind, and in a short run no `cas` may happen to match.
-    (&["-w lin-kv"], "no cas succeeded"),
-    // A fault can last for the whole load. The run then proves too little, and must not pass.
-    (&["--nemesis"], "succeeded, of"),
-    (&["--nemesis"], "too few to check the node"),
     (&["--nemesis"], "was sent, so nothing was checked"),
     (&["--nemesis"], "no value became stable"),
     (
@@ -36,6 +27,19 @@ const TOO_LITTLE: &[Exception] = &[
     (&["--nemesis"], "none returned another transaction's write"),
     // A short run can end before the nemesis gets to a kill, which a strict run requires.
     (&["kill", "--strict"], "no node was killed"),
+];
+
+/// The types of request that a workload's checker cannot do without.
+const ESSENTIAL: [&str; 9] = [
+    "add",
+    "broadcast",
+    "echo",
+    "generate",
+    "poll",
+    "read",
+    "send",
+    "txn",
+    "write",
 ];
 
 /// Draws the arguments of a run.
@@ -95,25 +99,43 @@ pub fn draw(seed: u64) -> String {
 
 /// Runs the testbed in `dir` with the arguments from [`draw`]. The error says what is wrong.
 pub fn check(dir: &Path, args: &str) -> Result<(), String> {
-    let problems = find_problems(dir, args)?;
-    if let Some(problem) = problems.iter().find(|it| !is_among(TOO_LITTLE, args, it)) {
+    let run = record(dir, args)?;
+    let lacks_successes = lacks_successes(&run, args);
+    let is_right = |problem: &&str| {
+        is_among(TOO_LITTLE, args, problem) || (lacks_successes && problem.contains(" succeeded, "))
+    };
+    if let Some(problem) = run.problems().find(|it| !is_right(it)) {
         return Err(format!("a correct node fails: {problem}"));
     }
-    if problems.is_empty() {
+    if run.has_passed() {
         return Ok(());
     }
 
     // A node that has stopped replying also proves too little, but more time does not help it.
     // Faults must be rare enough for a correct node to recover between them.
     let longer = "--time-limit 300 --nemesis-interval 10";
-    match find_problems(dir, &format!("{args} {longer}"))?.first() {
+    match record(dir, &format!("{args} {longer}"))?.problems().next() {
         Some(problem) => Err(format!("a correct node fails with {longer}: {problem}")),
         None => Ok(()),
     }
 }
 
-/// Runs the testbed, and returns its problems other than the [`EXCEPTIONS`].
-fn find_problems(dir: &Path, args: &str) -> Result<Vec<String>, String> {
+/// Whether the manual fails a run for its few successes: faults left under a tenth of an
+/// [`ESSENTIAL`] type, or `test` applies Maelstrom's rule that some `cas` must succeed.
+fn lacks_successes(run: &Recording, args: &str) -> bool {
+    let is_below = |kind: &str, share: f64| {
+        let mut requests = run.operations(&[kind]);
+        requests.retain(|it| kind == "poll" || it.invoke.get("final").is_none());
+        let successes = requests.iter().filter(|it| it.ok.is_some()).count();
+        !requests.is_empty()
+            && (successes == 0 || (successes as f64) < share * requests.len() as f64)
+    };
+    (args.contains("--nemesis") && ESSENTIAL.iter().any(|kind| is_below(kind, 0.1)))
+        || (args.starts_with("test") && is_below("cas", 0.0))
+}
+
+/// Runs the testbed, and checks all that does not depend on the verdict.
+fn record(dir: &Path, args: &str) -> Result<Recording, String> {
     let workload = args.split(' ').nth(2).unwrap();
     let command = args.split(' ').next().unwrap();
     let run = Recording::of(&mut testbed(dir, args), &format!("{command}-{workload}"))?;
@@ -125,9 +147,10 @@ fn find_problems(dir: &Path, args: &str) -> Result<Vec<String>, String> {
     {
         return Err(format!("`trace {value}` breaks the rule that {rule}"));
     }
-
-    let problems = run.problems().filter(|it| !is_among(EXCEPTIONS, args, it));
-    Ok(problems.map(String::from).collect())
+    if let Some(rule) = added::find_broken_rule(&run) {
+        return Err(format!("the run breaks the rule that {rule}"));
+    }
+    Ok(run)
 }
 
 fn is_among(exceptions: &[Exception], args: &str, problem: &str) -> bool {
@@ -153,7 +176,8 @@ fn a_final_read_may_find_that_an_unwritten_key_does_not_exist() {
     let args = "test -w lin-kv --bin hubcast --virtual --seed 270576 --node-count 2 --rate 20 \
                 --time-limit 5 --latency 300 --nemesis partition --loss 0.05";
     let dir = crate::processes::empty_dir("unwritten-key");
-    let problems = find_problems(&dir, args).unwrap();
+    let run = record(&dir, args).unwrap();
+    let problems = Vec::from_iter(run.problems());
 
     let has = |part| problems.iter().any(|it| it.contains(part));
     assert!(has("no cas succeeded"), "{problems:?}");
