@@ -88,7 +88,7 @@ fn compare(dir: &Path) -> Result<bool, Failure> {
 fn measure_processes(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, Failure> {
     let recording = Recording::create(dir)?;
     let mut nodes = job::start_nodes(options, program, dir)?;
-    let finished = run(options, &mut nodes, recording, ProgressLine::Hidden)?;
+    let finished = run(options, &mut nodes, recording, ProgressLine::Hidden).completed()?;
     nodes.stop();
     finished.decide(dir)
 }

@@ -39,5 +39,7 @@ pub fn measure(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
 
     let progress = ProgressLine::shown_if(is_interactive(&std::io::stderr()));
     let recording = Recording::create(dir)?;
-    run_virtual(options, recording, None, progress)?.decide(dir)
+    run_virtual(options, recording, None, progress)?
+        .completed()?
+        .decide(dir)
 }

@@ -17,7 +17,7 @@ use crate::support::failure::Failure;
 /// # Errors
 ///
 /// [`Failure`] if hubcast rejects the node options, a log cannot be created or the node cannot be
-/// simulated, and as for [`run`].
+/// simulated.
 pub fn run_virtual(
     options: &Options,
     recording: Recording,
@@ -39,7 +39,7 @@ fn simulate(
         TestedNode::Program(program) => program,
         TestedNode::Full => {
             let mut nodes = Simulation::for_run(options, recording.has_values, dir)?;
-            return run(options, &mut nodes, recording, progress);
+            return Ok(run(options, &mut nodes, recording, progress));
         }
     };
 
@@ -57,5 +57,5 @@ fn simulate(
             return Err(Failure::usage(format!("cannot simulate {name}")));
         }
     };
-    run(options, &mut nodes, recording, progress)
+    Ok(run(options, &mut nodes, recording, progress))
 }

@@ -24,7 +24,7 @@ const MIN_LINKS_USED: f64 = 0.9;
 impl ExplainedRun {
     /// The checks that are over a limit which decides the run.
     pub fn missed_checks(&self) -> Vec<Check> {
-        let findings = self.ranking().findings.into_iter();
+        let findings = self.ranking().findings.iter();
         let checks = findings.filter_map(|it| match it.finding.source {
             Source::Limit(check) => Some(check),
             _ => None,

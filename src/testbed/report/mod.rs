@@ -3,7 +3,6 @@
 pub mod maelstrom;
 pub mod motion;
 pub mod page;
-pub mod recount;
 pub mod store;
 pub mod style;
 pub mod summary;

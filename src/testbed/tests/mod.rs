@@ -24,7 +24,7 @@ use crate::commands::virtual_run::run_virtual;
 use crate::nodes::sans_io::{Node, SansIoHost};
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
-use crate::run::result::RunResult;
+use crate::run::result::{FinishedRun, RunResult};
 use crate::run::{ProgressLine, run};
 use crate::support::failure::Failure;
 
@@ -43,7 +43,8 @@ pub fn in_scratch_dir<T>(run: impl FnOnce(&Path) -> T) -> T {
 pub fn simulate<T>(options: &Options, inspect: impl FnOnce(RunResult, &Path) -> T) -> T {
     in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
-        let finished = run_virtual(options, recording, None, ProgressLine::Hidden).unwrap();
+        let finished = run_virtual(options, recording, None, ProgressLine::Hidden);
+        let finished = finished.and_then(FinishedRun::completed).unwrap();
         inspect(finished.decide(dir).unwrap(), dir)
     })
 }
@@ -57,7 +58,7 @@ fn simulate_nodes<T>(
     let mut nodes = SansIoHost::new(options.nodes.count, start);
     in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
-        let ended = run(options, &mut nodes, recording, ProgressLine::Hidden);
+        let ended = run(options, &mut nodes, recording, ProgressLine::Hidden).completed();
         inspect(ended.and_then(|finished| finished.decide(dir)), dir)
     })
 }

@@ -192,20 +192,18 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
         })
     });
     let recording = Recording::create(dir).unwrap();
-    let finished = match run(&options, &mut nodes, recording, ProgressLine::Hidden) {
-        Ok(finished) => finished,
-        Err(failure) => {
-            assert!(
-                failure.node.is_some_and(|node| node < options.nodes.count),
-                "the failure should blame a node: {failure}"
-            );
-            page::write_failure(&options, &failure, dir).unwrap();
-            return false;
-        }
-    };
-    let result = ExplainedRun::new(finished.decide(dir).unwrap(), dir);
+    let finished = run(&options, &mut nodes, recording, ProgressLine::Hidden);
+    let result = ExplainedRun::decide(finished, dir).unwrap();
     Json::parse(result.to_json().to_string().as_bytes()).unwrap();
     page::write(&result, dir).unwrap();
+    if let Some(failure) = result.early_end() {
+        assert!(
+            failure.node.is_some_and(|node| node < options.nodes.count),
+            "the failure should blame a node: {failure}"
+        );
+        return false;
+    }
+
     maelstrom::write(&result, &result.text(), dir).unwrap();
     let files = Files::read(dir).unwrap();
     let recorded = files.parse();

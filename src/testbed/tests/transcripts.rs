@@ -35,7 +35,7 @@ fn recording_size_grows_linearly_with_story_length() {
             .collect();
         in_scratch_dir(|dir| {
             let (_, finished) = run_story(&steps.parse().unwrap(), dir).unwrap();
-            assert_eq!(finished.decide(dir).unwrap().findings(), []);
+            assert_eq!(finished.decide(dir).unwrap().ranking().findings, []);
             fs::metadata(dir.join("messages.jsonl")).unwrap().len()
         })
     };

@@ -47,6 +47,7 @@ pub mod txn_list_append;
 pub mod txn_rw_register;
 pub mod unique_ids;
 mod verdict;
+mod warning;
 
 use hubcast::workload_name::Name;
 
@@ -61,6 +62,7 @@ pub use problems::{CheckId, Group as ProblemGroup, Place, ProblemId, Problems, R
 pub use profile::{Kind, Profile, Repetition, Role};
 use transactions::Consistency;
 pub use verdict::{PossibleSums, StableItem, Verdict, quantile};
+pub use warning::{Topic, Warning, list_texts};
 
 pub fn create(
     workload: Name,

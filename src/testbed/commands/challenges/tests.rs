@@ -8,7 +8,9 @@ use crate::commands::child::notes_width;
 use crate::explain::ExplainedRun;
 use crate::report::summary::tests::{stall, with_anomaly};
 use crate::run::options::{Concurrency, Job, Options};
-use crate::run::result::{Counts, Finding, KindCounts, Quantiles, RunResult, Timeout, limits};
+use crate::run::result::{
+    Counts, Finding, FinishedRun, KindCounts, Quantiles, RunResult, Timeout, limits,
+};
 use crate::test_text::{Text, assert_verdict_in_view};
 use crate::tests::in_scratch_dir;
 use crate::workloads::{AnomalyKind, FindingKind, Rule, StableItem, Verdict};
@@ -78,8 +80,17 @@ fn run_scoreboard(
     let challenges = parse(args);
     print_scoreboard(&challenges, None, &mut |run| {
         let result = execute(&run.options(&challenges).unwrap()).map(Into::into);
-        Summary::new(&result, notes_width(run.id))
+        summarize_ending(&result, notes_width(run.id))
     })
+}
+
+/// The summary of a result, or of the run that a failure has ended.
+fn summarize_ending(ended: &Result<ExplainedRun, Failure>, width: usize) -> Summary {
+    let result = ended.clone().unwrap_or_else(|failure| {
+        let finished = FinishedRun::of_failure(&Options::new(Job::Test), failure);
+        ExplainedRun::decide(finished, Path::new("")).unwrap()
+    });
+    Summary::new(&result, width)
 }
 
 fn scoreboard(args: &str, execute: impl FnMut(&Options) -> Result<RunResult, Failure>) -> String {
@@ -90,7 +101,7 @@ fn scoreboard(args: &str, execute: impl FnMut(&Options) -> Result<RunResult, Fai
 pub fn show_as_challenge(number: &str, result: &Result<ExplainedRun, Failure>) -> String {
     let challenges = parse(&format!("{number} --jobs 1"));
     let report = Some("store/latest/3d/report.html");
-    let mut summarize = |run: &Challenge| Summary::new(result, notes_width(run.id));
+    let mut summarize = |run: &Challenge| summarize_ending(result, notes_width(run.id));
     let (text, _) = print_scoreboard(&challenges, report, &mut summarize);
     assert_verdict_in_view(&text, 30 + 20 * challenges.runnable().len());
     text
@@ -107,7 +118,8 @@ fn slow(options: &Options) -> Result<RunResult, Failure> {
     Ok(RunResult {
         stable_latency: Some(Quantiles::from_array([0, 420, 700, 740, 752])),
         ..result(options)?
-    })
+    }
+    .reranked())
 }
 
 /// The same on a machine that stalled while the values spread.
@@ -119,6 +131,7 @@ fn stalled(options: &Options) -> Result<RunResult, Failure> {
         latency: Duration::from_millis(latency),
     }));
     result.counts.stalls.push(stall(None, 300, 119));
+    result.rerank();
     Ok(result)
 }
 
@@ -138,7 +151,8 @@ fn result(options: &Options) -> Result<RunResult, Failure> {
         messages_per_op: Some(1.25),
         stable_latency: Some(Quantiles::from_array([0, 90, 95, 99, 100])),
         ..RunResult::new(options, counts, Verdict::default())
-    })
+    }
+    .reranked())
 }
 
 /// A result with this many messages per operation.
@@ -146,7 +160,8 @@ fn with_messages(count: f64, options: &Options) -> Result<RunResult, Failure> {
     Ok(RunResult {
         messages_per_op: Some(count),
         ..result(options)?
-    })
+    }
+    .reranked())
 }
 
 /// Parses the arguments to `challenges`. Unless they name a node, it is the full node.
@@ -227,7 +242,7 @@ fn by_default_the_star_takes_challenge_3_also_in_a_rerun() {
         assert_eq!(options.nodes.bin.program(), star.as_ref(), "in {}", run.id);
 
         let result = with_messages(25.0, &options).map(Into::into);
-        Summary::new(&result, notes_width(run.id))
+        summarize_ending(&result, notes_width(run.id))
     });
     text.assert_contains("./run.sh challenges 1 3e\n");
 }
@@ -434,7 +449,8 @@ fn an_invalid_run_still_mentions_a_limit_that_it_misses() {
     let invalid = RunResult {
         messages_per_op: Some(56.0),
         ..RunResult::new(&options, counts, Verdict::default())
-    };
+    }
+    .reranked();
     let text = show_as_challenge("3d", &Ok(invalid.into()));
     text.assert_contains("3d: problem: 56.00 messages per operation");
 }
@@ -448,7 +464,7 @@ fn the_first_failure_is_shown_whole_and_every_other_gets_a_sentence() {
                 0,
                 format!("n0 died\n{}", evidence(run.id).replace("  ", "")),
             );
-            Summary::new(&Err(failure), notes_width(run.id))
+            summarize_ending(&Err(failure), notes_width(run.id))
         };
         print_scoreboard(&parse(args), Some("report.html"), &mut summarize).0
     };
@@ -478,6 +494,7 @@ fn one_warning_names_the_runs_in_which_the_machine_stalled() {
         let is_brief = options.job == Job::Challenge("3a");
         let length = if is_brief { 20 } else { 300 };
         result.counts.stalls.push(stall(None, 1000, length));
+        result.rerank();
         Ok(result)
     });
     text.assert_contains("\nwarning: the machine stalled in 2 and 3b, so those figures may be");
@@ -493,6 +510,7 @@ fn stalls_are_mentioned_beside_a_failure_only_if_it_is_on_a_figure() {
         let text = scoreboard("2 3b", |options| {
             let mut result = result(options)?;
             result.counts.stalls.push(stall(None, 1000, 300));
+            result.rerank();
             if options.job == Job::Challenge("3b") {
                 result.plant(Finding::new(kind, "a problem"));
             }
@@ -559,6 +577,7 @@ fn a_missed_limit_earns_no_repeat_if_requests_failed_too() {
         let mut result = stalled(options)?;
         result.options.rules.availability = 0.9;
         result.availability = Some(0.5);
+        result.rerank();
         Ok(result)
     });
     assert_eq!(starts.len(), 2);
@@ -592,7 +611,7 @@ fn the_scoreboard_does_not_depend_on_the_number_of_jobs() {
 
 #[test]
 fn runs_with_limits_go_first_and_alone_and_busy_runs_wait_for_a_core() {
-    let mut summarize = |_: &Challenge| Summary::new(&Err(Failure::new("any result")), 80);
+    let mut summarize = |_: &Challenge| summarize_ending(&Err(Failure::new("any result")), 80);
     let (runs, mut runner) = (parse("").runnable(), fake(&mut summarize));
     schedule::run_all(&runs, Capacity::Cores(2), &mut runner, |_, _, _| ()).unwrap();
     let light = ["1", "3a", "3b", "3c", "4"];
@@ -614,6 +633,7 @@ fn the_efficient_challenges_must_also_be_valid_under_partitions() {
         assert_eq!(has_partitions, limits(options).is_empty());
         if options.job == Job::Challenge("3e-partition") {
             result.counts.problems.add("a value was lost".into());
+            result.rerank();
             result = RunResult::new(options, result.counts, Verdict::default());
         }
         Ok(result)

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use crate::recording::event::client_number;
 use crate::run::result::Finding;
 use crate::support::words::{abridge, describe_cluster, name_some};
-use crate::workloads::FindingKind;
+use crate::workloads::{FindingKind, Topic};
 
 /// Why Maelstrom stopped reading a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -147,14 +147,15 @@ pub fn name_unread_nodes(log: &str) -> impl Iterator<Item = String> {
 pub fn describe_unread_nodes(log: &str, all_nodes: &[String]) -> Vec<Finding> {
     find_unread_nodes(log)
         .into_iter()
-        .map(|(reason, nodes)| {
+        .enumerate()
+        .map(|(index, (reason, nodes))| {
             let names = name_some(&nodes);
             let text = format!(
                 "Maelstrom stopped reading {names} after {}. It dropped all later output of such \
                  a process, which can lose acknowledged values; see maelstrom.log",
                 reason.describe(all_nodes)
             );
-            Finding::new(reason.finding_kind(), text)
+            Finding::new(reason.finding_kind(), text).with_topic(Topic::IgnoredNodes(index))
         })
         .collect()
 }

@@ -63,7 +63,10 @@ mod tests {
         let stories = for_workload(Name::Broadcast);
         let tell = |passed: &[usize], failed| {
             let mut ended: Ended = passed.iter().map(|index| (*index, None)).collect();
-            ended.insert(failed, Some(Finding::abort(&Failure::died(0))));
+            ended.insert(
+                failed,
+                Some(Finding::abort(&Failure::died(0), &Default::default())),
+            );
             find_news(&stories, &ended).map(|news| (stories[news.index].name, news.is_settled))
         };
 

@@ -252,6 +252,14 @@ pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Explanation> {
     silences.map(|silence| silence.explanation).collect()
 }
 
+/// Whether the recording confirms that a node stopped reading its stdin, and was not just slow.
+pub fn has_stopped_reader(run: &Recorded<'_>) -> bool {
+    let silences = silent_nodes(run);
+    silences
+        .iter()
+        .any(|it| it.kind == FindingKind::StoppedReading)
+}
+
 /// Finds up to [`MAX_CAUSES`] causes of a failed run, or none if the recording is truncated. First
 /// come failures that prove a bug, because correct nodes would not show them even on a slow
 /// machine. Then come nodes that fell silent, the most frequent failures of items, and last the

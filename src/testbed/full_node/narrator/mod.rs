@@ -224,7 +224,7 @@ fn run(
 
     let mut engine = Engine::new(options, load, nodes, recording, ProgressLine::Hidden);
     engine.mode = Mode::Transcript;
-    engine.run()
+    engine.run().completed()
 }
 
 impl Tracer<'_> {

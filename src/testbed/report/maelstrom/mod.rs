@@ -15,11 +15,9 @@ mod statistics;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
-use std::time::Duration;
 
 use crate::explain::ExplainedRun;
 use crate::report::store::timestamp;
-use crate::run::options::Options;
 use crate::run::result::Validity;
 use crate::support::own_files::{self, GrowingFile};
 use crate::support::terminal::strip_controls;
@@ -87,20 +85,15 @@ pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> 
     own_files::write(dir, "results.edn", &results)
 }
 
-/// Writes the files of a run that `started` at that Unix time and ended early: its operations so
-/// far, and the `reason` at the end of the log. As in Maelstrom, there is no `results.edn`.
+/// Writes the files of a run that a node aborted: its operations so far, and the `reason` at the
+/// end of the log. As in Maelstrom, there is no `results.edn`.
 ///
 /// # Errors
 ///
 /// If a file cannot be read or written.
-pub fn write_early_end(
-    options: &Options,
-    started: Duration,
-    reason: &str,
-    dir: &Path,
-) -> io::Result<()> {
+pub fn write_abort(result: &ExplainedRun, reason: &str, dir: &Path) -> io::Result<()> {
     // Scripts print the tail of the log, so it gets the reason even if the history is unreadable.
-    let history = history::write(options, started, dir, |_, _, _| ());
+    let history = history::write(&result.options, result.counts.started, dir, |_, _, _| ());
     append_to_log(dir, reason)?;
     history.map(drop)
 }

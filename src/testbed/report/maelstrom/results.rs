@@ -287,7 +287,8 @@ mod tests {
         let mut result = RunResult {
             stable_latency: Some(Quantiles::default()),
             ..RunResult::new(&options, counts, Verdict::default())
-        };
+        }
+        .reranked();
         for text in problems {
             result.plant(Finding::new(FindingKind::WrongReply, *text));
         }
@@ -358,6 +359,7 @@ mod tests {
             acknowledged: 20,
             ranges: vec![(20, 20), (25, 25)],
         });
+        result.rerank();
         let results = workload(&result, &Statistics::Other).line();
         let expected = "{:valid? true, :errors nil, :final-reads (20 25), \
                         :acceptable ([20 20] [25 25])}";

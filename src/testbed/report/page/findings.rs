@@ -2,36 +2,30 @@
 
 use super::data::{Member, list, string, strings};
 use crate::explain::ExplainedRun;
+use crate::workloads::{Topic, Warning, list_texts};
 
 /// The members `warnings`, `remarks`, `missed_limits`, and `late_values`, which those name.
 pub fn members(result: &ExplainedRun) -> Vec<Member> {
-    let mut warnings = Vec::from_iter(result.stall_warning());
+    let mut warnings = Vec::from_iter(result.stall_warning().map(Warning::from));
     warnings.extend(result.warnings());
 
-    let mut remarks = result.notes();
+    // Leave out a note that repeats a warning.
+    let mut notes = result.notes();
+    notes.retain(|note| !warnings.iter().any(|it| it.is_like(note)));
+
+    let mut remarks = list_texts(notes);
     remarks.extend(result.describe_rejected_cas(result.options.output.verbose));
     remarks.extend(result.why_unexplained.clone());
-    if result.fails() {
+    if result.fails() && result.has_verdict() {
         remarks.extend(result.describe_stuck_goroutines());
         remarks.extend(result.describe_logged_error());
         remarks.extend(result.describe_cpu_usage());
         remarks.extend(result.describe_overload());
     }
 
-    // Leave out a remark that repeats a warning or a problem, even with a label in front.
-    let problems = result.problem_texts();
-    for text in warnings.iter().chain(&problems) {
-        remarks.retain(|remark| !remark.ends_with(text));
-    }
-
-    let warnings = warnings.iter().map(|text| {
-        let mut causes = result.causes.iter();
-        let cause = causes.position(|cause| result.warn_about(cause) == *text);
-        encode_warning(text, cause)
-    });
     let late_value = result.late_value.map(|value| value.to_string());
     vec![
-        ("warnings", list(warnings)),
+        ("warnings", list(warnings.iter().map(encode_warning))),
         ("remarks", strings(&remarks)),
         ("missed_limits", strings(&result.missed_limits)),
         ("late_values", strings(late_value.as_slice())),
@@ -39,18 +33,24 @@ pub fn members(result: &ExplainedRun) -> Vec<Member> {
 }
 
 /// The same members for a run that ended before it could be checked, and `has_ended_early`.
-pub fn members_after_early_end() -> Vec<Member> {
-    vec![
+pub fn members_after_early_end(result: &ExplainedRun) -> Vec<Member> {
+    let mut members = vec![
         ("warnings", strings(&[])),
         ("remarks", strings(&[])),
         ("missed_limits", strings(&[])),
         ("late_values", strings(&[])),
         ("has_ended_early", "true".into()),
-    ]
+    ];
+    // The report opens where the run ended.
+    members.extend(result.abort().map(|_| ("has_failed", "true".into())));
+    members
 }
 
-/// Encodes a warning. `cause` is the index of the cause that it describes, if any.
-fn encode_warning(text: &str, cause: Option<usize>) -> String {
-    let cause = cause.map_or("null".into(), |index| index.to_string());
-    format!(r#"{{"text":{},"cause":{cause}}}"#, string(text))
+/// Encodes a warning, with the index of the cause that it describes, if any.
+fn encode_warning(warning: &Warning) -> String {
+    let cause = match warning.topic {
+        Some(Topic::Cause(index)) => index.to_string(),
+        _ => "null".into(),
+    };
+    format!(r#"{{"text":{},"cause":{cause}}}"#, string(&warning.text))
 }

@@ -9,7 +9,7 @@ use crate::run::result::{
     Fault, KindCounts, Metric, Outcome, QUANTILES, Validity, compared, limits,
 };
 use crate::support::words::floor;
-use crate::workloads::quantile;
+use crate::workloads::{list_texts, quantile};
 use crate::world::nemesis::FaultType;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -18,23 +18,9 @@ impl ExplainedRun {
     /// The run's results. Scripts rely on the field names, some of which are older terms: `promise`
     /// is the latency target, `bill` the message breakdown, and `disorders` are linearizability
     /// violations.
-    pub fn to_json(&self) -> Json<'static> {
-        let verdict = if self.has_verdict() {
-            self.outcome().label()
-        } else {
-            FINISHED
-        };
-        self.build_json(verdict, false)
-    }
-
-    /// The results of a run that ended before it could be checked. `verdict` is a label such as
-    /// `FAIL`.
-    pub fn to_json_after_abort(&self, verdict: &str) -> Json<'static> {
-        self.build_json(verdict, true)
-    }
-
+    ///
     /// The key `stricter` lists what the testbed objects to in a run without failing it.
-    fn build_json(&self, verdict: &str, is_aborted: bool) -> Json<'static> {
+    pub fn to_json(&self) -> Json<'static> {
         let counts = &self.counts;
         let options = &self.options;
 
@@ -50,12 +36,17 @@ impl ExplainedRun {
         let mut differing = options.limit_waivers();
         differing.extend(options.load_differences().iter().map(|(name, _)| name));
 
-        // The other findings and the warnings assume that the run was complete.
-        let (problems, warnings) = if is_aborted {
-            let reasons = self.problems().iter().map(|it| it.text.clone());
-            (reasons.collect(), Vec::new())
+        let verdict = if self.has_verdict() {
+            self.label()
         } else {
-            (self.problem_texts(), self.warnings())
+            FINISHED
+        };
+        // The warnings assume that the run was complete.
+        let is_aborted = self.early_end().is_some();
+        let warnings = if is_aborted {
+            Vec::new()
+        } else {
+            list_texts(self.warnings())
         };
 
         object([
@@ -99,11 +90,11 @@ impl ExplainedRun {
             ("limits", self.limits_json()),
             ("stalls", self.stalls_json()),
             ("latency_judged", Json::Bool(self.is_latency_conclusive())),
-            ("problems", strings(&problems)),
+            ("problems", strings(&self.problem_texts())),
             ("causes", self.causes_json()),
             ("bill", or_null(breakdown)),
             ("warnings", strings(&warnings)),
-            ("stricter", strings(&stricter)),
+            ("stricter", strings(&list_texts(stricter))),
             ("aborted", Json::Bool(is_aborted)),
             (
                 "decided",

@@ -12,7 +12,7 @@ use crate::explain::causes::Cause;
 use crate::run::options::Job;
 use crate::run::result::{Check, Outcome, Ranked, Source, deciding, describe_excesses, limits};
 use crate::support::words::list;
-use crate::workloads::FindingKind;
+use crate::workloads::{FindingKind, Topic};
 
 /// A sentence that says why the run did not pass.
 #[derive(Clone, Debug)]
@@ -20,6 +20,8 @@ pub struct Reason {
     pub kind: FindingKind,
     pub outcome: Outcome,
     pub text: String,
+    /// The topic of the finding whose words `text` has.
+    topic: Option<Topic>,
     /// The index of the cause that `text` quotes, which need not be printed again.
     pub cause: Option<usize>,
     /// Whether this is about items that failed, and a cause's own paragraph covers such items. The
@@ -54,12 +56,6 @@ impl ExplainedRun {
         shown
     }
 
-    /// Whether this note or warning has become one of the run's reasons.
-    pub(super) fn is_ranked(&self, text: &str) -> bool {
-        let findings = self.ranking().findings;
-        findings.iter().any(|it| text.ends_with(&it.finding.text))
-    }
-
     /// Whether the verdict or a problem quotes this cause.
     pub(super) fn is_quoted(&self, cause: usize) -> bool {
         let reasons = self.reasons_with(self.outcome());
@@ -68,7 +64,7 @@ impl ExplainedRun {
 
     /// The run's problems that none of its causes stands in for.
     pub fn unexplained_problems(&self) -> Vec<String> {
-        let findings = self.ranking().findings;
+        let findings = &self.ranking().findings;
         findings
             .iter()
             .map(|it| &it.finding)
@@ -96,11 +92,12 @@ impl ExplainedRun {
             outcome,
             is_superseded: finding.is_about_items() && self.has_cause_for(finding.kind),
             text: finding.text,
+            topic: finding.topic,
             cause: None,
         };
-        let findings = self.ranking().findings;
+        let findings = &self.ranking().findings;
         let mut reasons: Vec<Reason> = findings.iter().cloned().map(to_reason).collect();
-        self.merge_missed_limits(&findings, &mut reasons);
+        self.merge_missed_limits(findings, &mut reasons);
 
         for (index, cause) in self.causes.iter().enumerate() {
             if cause.is_about_input() {
@@ -205,14 +202,16 @@ impl ExplainedRun {
             kind: cause.kind,
             outcome: reasons[first_of_kind].outcome,
             text: format!("{rule}{}", cause.others),
+            topic: None,
             cause: Some(cause_index),
             is_superseded: false,
         };
 
         // A reason that will be printed may already be the checker's summary of the same problem.
         // If so, remove that reason and give its text to `lead`, so that nothing is said twice.
-        let summary = problem.and_then(|id| self.verdict.problems.summary_of(id));
-        let is_summary = |it: &Reason| !it.is_superseded && Some(&it.text) == summary.as_ref();
+        let group = problem.and_then(|id| self.verdict.problems.find_group(id));
+        let topic = group.map(|group| Topic::Check(group.check));
+        let is_summary = |it: &Reason| !it.is_superseded && topic.is_some() && it.topic == topic;
         if let Some(position) = reasons.iter().position(is_summary) {
             let moved = reasons.remove(position);
             lead.text = moved.text;
@@ -235,6 +234,7 @@ fn replace_kind(reasons: &mut Vec<Reason>, cause: &Cause, index: usize, text: St
     let is_replaced = |reason: &Reason| reason.kind == cause.kind && reason.cause.is_none();
     if let Some(first) = reasons.iter_mut().find(|reason| is_replaced(reason)) {
         first.text = text;
+        first.topic = None;
         first.cause = Some(index);
     }
     reasons.retain(|reason| !is_replaced(reason));

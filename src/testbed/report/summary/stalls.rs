@@ -55,9 +55,9 @@ impl ExplainedRun {
     /// The metric of each problem that the stalls may explain, or `None` if it is not about a limit.
     fn find_excused_problems(&self) -> Vec<Option<Metric>> {
         if !self.passes() {
-            let mut findings = self.ranking().findings;
-            findings.retain(|it| it.outcome == Outcome::Inconclusive);
-            return findings.iter().map(|it| it.finding.metric()).collect();
+            let findings = self.ranking().findings.iter();
+            let excused = findings.filter(|it| it.outcome == Outcome::Inconclusive);
+            return excused.map(|it| it.finding.metric()).collect();
         }
 
         // A limit that is not enforced is no finding, but the table still marks it.
@@ -190,6 +190,7 @@ mod tests {
         run.result.options = run_options("efficient --bin node");
         run.result.messages_per_op = Some(2.0);
         run.result.stable_latency = Some(Quantiles::from_array([0, 500, 897, 897, 897]));
+        run.result.rerank();
 
         let warning = run.stall_warning().unwrap();
         warning.assert_contains("may explain the maximum latency, but not the failure");

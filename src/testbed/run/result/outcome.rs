@@ -1,6 +1,6 @@
 //! A run's verdict and the limit checks behind it.
 
-use super::{Limits, Ranking, RunResult, deciding};
+use super::{Limits, RunResult, deciding};
 use crate::story::Story;
 
 /// The verdict for a run or a single metric, ordered from best to worst.
@@ -85,11 +85,6 @@ impl Check {
 }
 
 impl RunResult {
-    /// The findings that decide the run.
-    pub fn ranking(&self) -> Ranking {
-        Ranking::new(self.findings(), &self.delays())
-    }
-
     /// The run's verdict.
     pub fn outcome(&self) -> Outcome {
         self.ranking().outcome()
@@ -107,9 +102,10 @@ impl RunResult {
     }
 
     /// Whether the run is a test. A story without expectations is only shown, if the nodes can
-    /// serve it.
+    /// serve it and do not abort it.
     pub fn has_verdict(&self) -> bool {
-        self.options.rules.story.as_ref().is_none_or(Story::is_test) || self.is_unsupported()
+        let is_test = self.options.rules.story.as_ref().is_none_or(Story::is_test);
+        is_test || self.is_unsupported() || self.early_end().is_some()
     }
 
     /// Whether the run exits with 0: it passes, or is no test.
@@ -142,7 +138,7 @@ impl RunResult {
 
     /// Like [`RunResult::outcome_under`], but a run that has lost data, say, meets no challenge.
     pub fn outcome_of_challenge(&self, limits: &Limits) -> Outcome {
-        let findings = self.ranking().findings;
+        let findings = &self.ranking().findings;
         let others = findings.iter().filter(|it| !it.finding.kind.is_limit());
         others.fold(self.outcome_under(limits), |worst, it| {
             worst.max(it.outcome)

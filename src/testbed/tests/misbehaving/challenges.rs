@@ -76,6 +76,7 @@ fn stalls_excuse_empty_reads_only_if_the_clients_managed_few() {
         let mut run = run_challenge("6a", "txn-rw-register --node-count 1", &EMPTY_THEN_BUSY);
         run.result.options.load.rate = rate;
         run.result.counts.ops = ops;
+        run.result.rerank();
         assert_eq!(outcome_with_stall(run), expected, "{ops} at {rate} ops/s");
     }
 }

@@ -84,7 +84,7 @@ fn check_claims(seeds: Range<u64>) {
         let has_survived = verdict
             .split_once(DESPITE)
             .is_some_and(|(_, faults)| faults.contains(KILL) || is_untested_flood);
-        let warnings = run.warnings().concat();
+        let warnings = crate::workloads::list_texts(run.warnings()).concat();
         let admits = ["had a client", "partition", "killed"].map(|it| warnings.contains(it));
         if verdict.contains(MEETS) || (has_survived && !admits.contains(&true)) {
             overclaims.push(format!("seed {seed}: {line} --virtual\n  {verdict}"));
@@ -106,6 +106,7 @@ fn true_claims_have_the_words_that_these_tests_look_for() {
     let mut efficient = run("efficient --bin star");
     efficient.verdict_line().assert_contains(MEETS);
     efficient.result.messages_per_op = Some(34.0);
+    efficient.result.rerank();
     efficient.verdict_line().assert_contains(MISSES);
 
     let killed = run(
@@ -141,6 +142,7 @@ fn a_failure_with_another_load_names_each_figure_and_its_limit() {
     let mut run = run(&format!("efficient --bin flood {SMALL}"));
     run.result.messages_per_op = Some(34.0);
     run.result.stable_latency.as_mut().unwrap().max = 2500;
+    run.result.rerank();
     run.verdict_line()
         .assert_contains_all(&["34.00", "of 20;", "2500 ms", "2000 ms"]);
 }
@@ -232,7 +234,7 @@ fn partitions_that_no_value_meets_get_a_warning() {
 fn partitions_that_drop_values_get_no_warning_on_a_slow_network() {
     let run = run("partition --bin star --node-count 9 --rate 10 --latency 1000");
     assert!(run.passes() && run.counts.server.dropped > 0);
-    assert_eq!(run.warnings(), [""; 0]);
+    assert_eq!(run.warnings(), []);
 }
 
 #[test]
@@ -243,11 +245,14 @@ fn unchecked_copies_get_a_warning_if_messages_were_dropped() {
     // Only a user's node runs without the strict rules.
     run.result.options.nodes.bin = Program::resolve("./node").into();
     run.result.verdict.final_readers = None;
+    run.result.rerank();
     screen(&run).assert_contains_all(&["copies agree", "add --strict"]);
     run.result.options.job = Job::Challenge("6c");
+    run.result.rerank();
     screen(&run).assert_contains("copies agree");
     screen(&run).assert_lacks("--strict");
     run.result.counts.server.dropped = 0;
+    run.result.rerank();
     screen(&run).assert_lacks("copies agree");
 }
 
@@ -283,6 +288,7 @@ fn only_5c_shows_rejected_cas_calls_without_verbose() {
     run.text().assert_contains("3 of 10 cas");
     screen(&run).assert_lacks("3 of 10 cas");
     run.result.options.job = Job::Challenge("5c");
+    run.result.rerank();
     screen(&run).assert_contains("3 of 10 cas");
 }
 

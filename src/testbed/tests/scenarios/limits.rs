@@ -44,6 +44,7 @@ fn a_run_that_meets_one_challenge_says_so() {
         result.options.load.time_limit = Duration::from_secs(20);
         result.messages_per_op = Some(23.34);
         result.stable_latency = Some(Quantiles::from_array([300; 5]));
+        result.rerank();
     });
     assert_eq!(
         run.verdict_line(),
@@ -71,6 +72,7 @@ fn a_high_maximum_is_explained_by_the_slowest_values() {
     let run = run_edited("--bin flood", |result| {
         result.messages_per_op = Some(1.0);
         result.stable_latency.as_mut().unwrap().median = 300;
+        result.rerank();
     });
     let stable = run.verdict.stable.iter();
     let slow = stable.filter(|value| value.latency_ms() >= 600).count();
@@ -143,6 +145,7 @@ fn run_with_stalls(start_ms: u64, count: u64, edit: impl FnOnce(&mut RunResult))
         result.counts.stalls = (1..=count).map(stall).collect();
         result.messages_per_op = Some(12.0);
         edit(result);
+        result.rerank();
     })
 }
 
@@ -211,6 +214,7 @@ fn an_overloaded_testbed_follows_the_verdict() {
                 result.options.job = job;
                 result.messages_per_op = Some(per_op);
                 result.counts.overload = Duration::from_millis(overload_ms);
+                result.rerank();
             })
         };
 
@@ -234,6 +238,7 @@ fn an_overload_fails_no_run_and_hides_no_wrong_reply() {
         run_edited("--bin flood", |result| {
             result.options.job = Job::Test;
             result.counts.overload = Duration::from_secs(5);
+            result.rerank();
             if let Some(problem) = problem {
                 result.plant(problem);
             }
@@ -274,6 +279,7 @@ fn a_large_recording_gets_a_breakdown_without_a_missed_limit() {
 fn a_challenge_that_only_the_maximum_misses_is_explained_too() {
     let run = run_edited("--bin flood --topology line --time-limit 10", |result| {
         result.stable_latency = Some(Quantiles::from_array([0, 500, 900, 900, 2396]));
+        result.rerank();
     });
     run.missed_limits[0].assert_contains(" is typical: ");
     run.missed_limits[1].assert_contains(" slowest");
@@ -293,6 +299,7 @@ fn a_missed_latency_gives_the_waits_for_a_cpu_once() {
                 cpu.nodes[1].waited = Duration::from_millis(waited);
                 (result.counts.cpu, result.options.job) = (Some(cpu), job);
                 result.stable_latency = Some(Quantiles::from_array([latency; 5]));
+                result.rerank();
             });
             let text = run.text();
             assert_eq!(text.matches("waited for a CPU").count(), mentions, "{text}");
@@ -313,6 +320,7 @@ fn a_star_within_a_hop_of_its_limit_gets_a_command_with_quirks() {
     ] {
         let run = run_edited(&format!("--node-count 3 {args}"), |result| {
             result.stable_latency = Some(Quantiles::from_array([0, 300, 300, 300, maximum]));
+            result.rerank();
         });
         let text = run.text();
         let command = text

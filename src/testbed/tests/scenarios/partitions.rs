@@ -257,10 +257,14 @@ fn a_valid_run_warns_if_most_requests_failed() {
     let mut result = run_built_in(&parse(Job::Test, TEST));
     for (share, is_expected) in [(1.0, false), (0.5, false), (0.49, true)] {
         result.result.availability = Some(share);
+        result.result.rerank();
         assert_eq!(has_warning(&result, "most requests failed"), is_expected);
     }
 }
 
 fn has_warning(result: &ExplainedRun, start: &str) -> bool {
-    result.warnings().iter().any(|text| text.starts_with(start))
+    result
+        .warnings()
+        .iter()
+        .any(|it| it.text.starts_with(start))
 }

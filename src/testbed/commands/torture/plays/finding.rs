@@ -81,17 +81,16 @@ impl Finding {
     }
 
     /// The finding for a node that ended the story early, for example by crashing.
-    pub fn abort(failure: &Failure) -> Finding {
+    pub fn abort(failure: &Failure, ranking: &Ranking) -> Finding {
         let evidence = Layout::for_terminal().sentence(&failure.text);
         let summary = format!("n{} aborted the story", failure.node.unwrap_or_default());
-        let ranking = Ranking::of_abort(failure);
         let symptom = match ranking.outcome() {
             Outcome::Inconclusive => Symptom::Delayed,
             _ => Symptom::Abort,
         };
         Finding {
             evidence,
-            ..Finding::new(symptom, summary, &ranking)
+            ..Finding::new(symptom, summary, ranking)
         }
     }
 
@@ -112,7 +111,7 @@ impl Finding {
 
         Finding {
             evidence: collect_evidence(result, None, result.findings_in_stderr(layout), layout),
-            ..Finding::new(symptom, result.problem_texts().join("; "), &ranking)
+            ..Finding::new(symptom, result.problem_texts().join("; "), ranking)
         }
     }
 
@@ -142,12 +141,12 @@ pub fn check(story: &BuiltIn, result: &ExplainedRun, files: Option<&Files>) -> O
 
     let finding = match ranking.outcome() {
         Outcome::Pass if warnings.is_empty() => return None,
-        Outcome::Pass => Finding::new(Symptom::Warning, String::new(), &ranking),
+        Outcome::Pass => Finding::new(Symptom::Warning, String::new(), ranking),
         Outcome::Inconclusive => Finding {
             may_be_repeated: ranking.may_be_repeated(),
-            ..Finding::new(Symptom::Delayed, result.describe_delay(), &ranking)
+            ..Finding::new(Symptom::Delayed, result.describe_delay(), ranking)
         },
-        Outcome::Fail => explain_failure(story, result, &ranking, run),
+        Outcome::Fail => explain_failure(story, result, ranking, run),
     };
     Some(Finding {
         warnings,
@@ -273,7 +272,7 @@ fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> S
 
     let has_right_replies = result.tolerated_wrong_replies().is_empty();
     let may_have_waited = may_wait_for_network(story) && run.has_server_traffic();
-    if has_right_replies && may_have_waited && has_only_timeouts(&ranking, run) {
+    if has_right_replies && may_have_waited && has_only_timeouts(ranking, run) {
         Symptom::Timeouts
     } else {
         Symptom::Other

@@ -206,10 +206,10 @@ impl Clients {
         text: String,
         problems: &mut Problems,
     ) {
+        let reply = problems.add_quoted_reply(FindingKind::UnusableReply, text);
         if let Some(client) = client {
-            self.all[client].unmatched = Some(text.clone());
+            self.all[client].unmatched = Some(reply);
         }
-        problems.add_unusable_reply(text);
     }
 
     /// Looks for a request to node `src` that this reply fits, although it was sent to `dest`.

@@ -46,7 +46,7 @@ pub(super) fn allow_for_duplicates(story: &Story, verdict: &mut Verdict) {
     ]);
     let warning =
         "offsets were not checked for order or gaps, because the story sends a message twice";
-    verdict.warnings.push(warning.into());
+    verdict.warnings.push(warning.to_owned().into());
 }
 
 /// Checks that the nodes serve the story, and do what it expects, in the recording in `dir`.
@@ -81,7 +81,7 @@ pub(super) fn check(story: &Story, dir: &Path, result: &mut RunResult) -> Result
     check_recording(story, run.as_ref().map_err(String::as_str), result);
 
     match run {
-        Err(reason) if result.outcome() != Outcome::Fail => {
+        Err(reason) if result.compute_ranking().outcome() != Outcome::Fail => {
             Err(Failure::new(format!("{reason}, so there is no verdict")))
         }
         _ => Ok(()),
@@ -209,14 +209,15 @@ fn check_all(story: &Story, run: &Recorded<'_>, result: &mut RunResult) {
 
     // Warn if a node did not list a `kafka` offset that had been committed on another node.
     let warnings = &mut result.verdict.warnings;
-    warnings.extend(find_stale_commit(run));
+    warnings.extend(find_stale_commit(run).map(Into::into));
     if 0 < acknowledged && acknowledged < writes {
-        warnings.push(format!(
+        let text = format!(
             "only {acknowledged} of {} {} acknowledged; the nodes may lose the rest, unless \
              a read has returned them",
             plural(writes, "write"),
             was_or_were(acknowledged)
-        ));
+        );
+        warnings.push(text.into());
     }
     result.decision.problems = problems;
 }
@@ -270,8 +271,12 @@ fn lead_with_no_acknowledgement(problems: &mut Vec<Finding>) {
     let mut lead = Finding::new(FindingKind::NoReply, "nothing was acknowledged");
     if !problems.is_empty() {
         let why = problems.remove(0);
-        lead.kind = why.kind.min(lead.kind);
+        // A bug that explains the silence fails the story on any machine.
+        if why.kind.causes_absences() || why.kind == FindingKind::WrongReply {
+            lead.kind = why.kind;
+        }
         lead.text += &format!("; {}", why.text);
+        (lead.topic, lead.quotes) = (why.topic, why.quotes);
     }
     replace_problems(problems, lead);
 }
