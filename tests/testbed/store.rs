@@ -235,3 +235,17 @@ fn a_failed_write_leaves_no_file_that_would_pass_for_the_users() {
     run_command(0, testbed(&dir, &echo));
     assert!(!dir.join("target/runs/test-echo/messages.jsonl.1").exists());
 }
+
+#[test]
+fn a_failed_write_leaves_the_list_of_runs_whole() {
+    let dir = empty_dir("whole-list");
+    run_command(0, installed(&dir, "trace"));
+    let list = read("whole-list/store/runs.js");
+
+    let mut trace = shell(
+        "ulimit -f 0; exec \"$0\" trace",
+        env!("CARGO_BIN_EXE_hubcast"),
+    );
+    assert_ne!(output(trace.current_dir(&dir)).status, Some(0));
+    assert_eq!(read("whole-list/store/runs.js"), list);
+}
