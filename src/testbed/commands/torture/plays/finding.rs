@@ -82,8 +82,9 @@ impl Finding {
 
     /// The finding for a node that ended the story early, for example by crashing.
     pub fn abort(failure: &Failure, ranking: &Ranking) -> Finding {
-        let evidence = Layout::for_terminal().sentence(&failure.text);
-        let summary = format!("n{} aborted the story", failure.node.unwrap_or_default());
+        let evidence = Layout::for_terminal().sentence(failure.evidence().unwrap_or_default());
+        let name = format!("n{}", failure.node.unwrap_or_default());
+        let summary = failure.summarize(&name, "the story");
         let symptom = match ranking.outcome() {
             Outcome::Inconclusive => Symptom::Delayed,
             _ => Symptom::Abort,
