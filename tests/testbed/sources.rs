@@ -224,6 +224,48 @@ fn a_simulated_star_has_its_own_random_numbers_and_a_date() {
 }
 
 #[test]
+fn the_simulated_wall_clock_never_shows_the_same_time_twice() {
+    let home = Home::new("wall-clock");
+    home.edit(LOGS_BOTH_CLOCKS_TWICE);
+    home.run(0, "efficient --virtual --node-count 3 --time-limit 2");
+
+    let logs = home.shell("cat store/latest/node-logs/*.log").stdout;
+    let readings = logs.lines().map(|line| line.split_once(' ').unwrap());
+    let (wall, timers): (BTreeSet<_>, BTreeSet<_>) = readings.unzip();
+    assert_eq!((wall.len(), timers), (6, ["0"].into()));
+}
+
+#[test]
+fn a_story_gives_a_star_with_a_thread_the_real_clock() {
+    let home = Home::new("clocks");
+    home.shell("printf 'nodes 1\nexpect all\n0 broadcast n0 11\n50 end' >a.story");
+    let find_clock = || {
+        let stdout = home.run(0, "trace a.story").stdout;
+        let heading = stdout.lines().nth(1).unwrap().strip_prefix("clock: ");
+        heading.map(|text| text.split([',', ';']).next().unwrap().to_owned())
+    };
+
+    assert_eq!(find_clock(), None);
+    home.edit(EXTRA_FIELD);
+    assert_eq!(find_clock().unwrap(), "simulated");
+    home.edit(THREAD_DOES_NOTHING);
+    assert_eq!(find_clock().unwrap(), "real");
+}
+
+#[test]
+fn a_storm_ends_as_a_fail_that_quotes_a_message() {
+    let dir = empty_dir("storm");
+    let source = quote(root().join("tests/designs/counter.rs"));
+    let mut trace = installed(&dir, &format!("trace -w g-counter --bin {source}"));
+    let stdout = run_command(1, trace.env("DESIGN", "counter-forwards")).stdout;
+
+    let verdict = stdout.lines().find(|line| line.starts_with("FAIL"));
+    verdict.unwrap().assert_contains("`increment delta=");
+    let recording = dir.join("store/trace/latest/messages.jsonl");
+    assert!(recording.metadata().unwrap().len() < 20 << 20);
+}
+
+#[test]
 fn the_transcript_has_extra_fields() {
     let home = Home::new("additions");
     home.edit(EXTRA_FIELD);
@@ -325,6 +367,7 @@ fn a_star_that_cannot_be_simulated_is_told_what_to_do() {
         (SLEEPS, "real time"),
         (THREAD_SLEEPS, "real time"),
         (THREAD_WAITS_FOR_CHANNEL, "real time"),
+        (THREAD_DOES_NOTHING, "real time"),
     ] {
         let home = Home::new("not-simulated");
         home.edit(edit);

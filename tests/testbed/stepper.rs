@@ -30,6 +30,12 @@ fn a_panic_names_its_line_in_virtual_time() {
     ] {
         let printed = run_command(1, testbed_beside(&dir, args)).printed();
         printed.assert_contains_all(&["FAIL", &place]);
+
+        // The run leaves the same files as on the real clock.
+        let report = printed.lines().find_map(|it| it.strip_prefix("report: "));
+        for file in ["report.html", "jepsen.log", "history.txt"] {
+            assert!(dir.join(report.unwrap()).with_file_name(file).exists());
+        }
     }
 }
 
@@ -57,6 +63,18 @@ fn a_star_that_never_rests_or_exits_is_stopped_with_the_reason() {
         let printed = trace_edit(1, "restless", edit).printed();
         printed.unwrapped().assert_contains(reason);
         assert!(printed.lines().count() < 50, "too long:\n{printed}");
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_built_star_that_starts_a_thread_is_refused_with_advice_for_its_command() {
+    let dir = compile_edit("thread", THREAD_DOES_NOTHING, STEPPER);
+    for command in ["trace", "torture", "efficient --virtual"] {
+        let refused = run_command(2, testbed_beside(&dir, &format!("{command} --bin star")));
+        refused.stderr.unwrapped().assert_contains("real time");
+        let has_option = command.contains("--virtual");
+        assert_eq!(refused.stderr.contains("--virtual"), has_option);
     }
 }
 

@@ -43,6 +43,13 @@ fn simulate(
         }
     };
 
+    // A story has no `--virtual`, and the star that `run.sh` builds is always simulated in one.
+    let for_real_time = match options.rules.story {
+        None => built_in::LEAVE_OUT_VIRTUAL,
+        Some(_) if program.is_source => "pass its executable to --bin",
+        Some(_) => "build it with `rustc --edition 2024 src/star.rs`, and pass that to --bin",
+    };
+
     let mut nodes = match program.kind {
         Kind::Flood => built_in::start_floods(options.nodes.count),
         Kind::Star => built_in::start_stars(
@@ -51,6 +58,7 @@ fn simulate(
             options.program_args(),
             options.seed,
             dir,
+            for_real_time,
         )?,
         Kind::Hubcast | Kind::External => {
             let name = program.display();
