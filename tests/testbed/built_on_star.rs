@@ -31,6 +31,12 @@ impl Bench {
         Bench { dir, source }
     }
 
+    /// The counters among which the variable `DESIGN` chooses.
+    fn with_design(name: &str) -> Bench {
+        let (dir, source) = (empty_dir(name), root().join("tests/designs/counter.rs"));
+        Bench { dir, source }
+    }
+
     fn command(&self, args: &str) -> Command {
         let mut command = testbed(&self.dir, &format!("{args} --bin {}", quote(&self.source)));
         command.env("HUBCAST_BUILDS", &self.dir);
@@ -119,11 +125,61 @@ fn a_listing_has_calls_and_logs_and_is_cut_if_it_is_long() {
 
     let steps = String::from_iter((0..100).map(|step| format!("{} add n0 1\n", step * 10)));
     let listing = bench.trace(0, &format!("nodes 1\nlatency 1\n{steps}"));
-    assert_eq!(
-        find_times(listing.between("", "Not shown"), "seq-kv").len(),
-        300 - 2
-    );
-    listing.assert_contains_all(&["read_ok value=100", "106 messages", "trace/messages.jsonl"]);
+    let rows = listing.between("", "Not shown");
+    let calls = find_times(rows, "seq-kv").len() + find_times(rows, "lin-tso").len();
+    assert!((100..200).contains(&calls), "{listing}");
+    rows.assert_count("add_ok\n", 100);
+    listing.assert_contains_all(&["read_ok value=100", "trace/messages.jsonl"]);
+
+    // Each message has a row, or is counted in a gap.
+    let gaps = listing.split("(not shown: ").skip(1);
+    let hidden: usize = gaps
+        .map(|it| it.between("", " ").parse::<usize>().unwrap())
+        .sum();
+    assert_eq!(calls + hidden, 406);
+}
+
+#[test]
+fn a_cut_listing_keeps_the_steps_the_faults_and_a_heartbeat() {
+    let bench = Bench::with_design("kit-gossip");
+    let adds = String::from_iter((0..8).map(|step| format!("{} add n1 1\n", 5000 + step * 700)));
+    let faults = "12000 lose n2 n3\n13000 delay n3 n4 by 640\n14000 cut n0\n16000 heal\n";
+    fs::write(
+        bench.dir.join("my.story"),
+        format!("nodes 5\n{adds}{faults}"),
+    )
+    .unwrap();
+    let mut trace = bench.command("trace my.story");
+    let stdout = run_command(0, trace.env("DESIGN", "counter-chatty")).stdout;
+
+    let listing = stdout.between("", "Not shown");
+    assert!(listing.lines().count() < 500, "{listing}");
+    listing.assert_count("  add delta=1", 8);
+    listing.assert_count("read_ok value=8", 5);
+    listing.assert_contains_all(&["DROPPED: loss", "640 ms late", "DROPPED: partition"]);
+    assert_eq!(find_times(listing, "heartbeat").len(), 20);
+
+    // No node answers the story's read.
+    fs::write(
+        bench.dir.join("my.story"),
+        "nodes 1\n0 add n0 1\n5 kill n0\n9 read n0\n",
+    )
+    .unwrap();
+    let stdout = output(&mut trace).stdout;
+    let unanswered = find_times(&stdout, "(no reply)");
+    assert_eq!(unanswered[..1], ["0.009"]);
+}
+
+#[test]
+fn torture_does_not_count_a_fault_that_hit_no_message() {
+    let bench = Bench::with_design("kit-untested");
+    let [on_service, on_links] = ["counter-cas", "counter-links"].map(|design| {
+        let mut torture = bench.command("torture -w g-counter");
+        let stdout = run_command(0, torture.env("DESIGN", design)).stdout;
+        let count: usize = stdout.between("PASS: ", " ").parse().unwrap();
+        (count, stdout.matches("not tested").count())
+    });
+    assert_eq!((on_service, on_links), ((7, 4), (11, 0)));
 }
 
 #[test]

@@ -68,7 +68,15 @@ fn acks_of_acks_fail_with_evidence() {
 #[test]
 fn a_heartbeat_every_minute_fails() {
     let dir = compile_edits("heartbeat", &[HUB_HAS_HEARTBEAT], STEPPER);
-    trace(1, &dir, PORT, "star").assert_contains_all(&["still active", ": n0 sent"]);
+    let stdout = trace(1, &dir, PORT, "star");
+    stdout.assert_contains_all(&["still active", ": n0 sent"]);
+
+    // The rows go on to the first heartbeat.
+    let rows = stdout.between("", "Not shown");
+    let times = rows
+        .split(" s ")
+        .filter_map(|it| it.rsplit(' ').next()?.parse().ok());
+    assert!(times.fold(0.0, f64::max) > 60.0, "{stdout}");
 }
 
 #[test]

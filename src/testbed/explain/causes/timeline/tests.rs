@@ -139,7 +139,9 @@ fn an_id_that_is_null_counts_as_absent() {
         (r#","msg_id":null,"in_reply_to":null"#, "null"),
         ("", "null"),
     ] {
-        assert_eq!(text_with(request_ids, reply_id), expected, "{request_ids}");
+        let text = text_with(request_ids, reply_id);
+        assert_eq!(text.contains("no msg_id"), reply_id == "null");
+        assert_eq!(text.replace("  (no msg_id)", ""), expected, "{request_ids}");
     }
 }
 
