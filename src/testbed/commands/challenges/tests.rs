@@ -312,6 +312,31 @@ fn a_challenge_without_a_program_is_skipped_unless_chosen() {
 }
 
 #[test]
+fn a_program_for_all_parts_serves_those_without_their_own() {
+    in_scratch_dir(|dir| {
+        fs::create_dir_all(dir).unwrap();
+        for name in [
+            "3.rs", "3.md", "3.pdf", "3a.md", "3b.rs", "3c.go", "4.c", "4.rs", "5.pdf",
+        ] {
+            fs::write(dir.join(name), "").unwrap();
+        }
+
+        let challenges = parse(&format!("--bin {}", dir.display()));
+        let find = |id| challenges.program_for(id).map(|it| it.to_path_buf());
+        for (id, name) in [
+            ("3a", "3.rs"),
+            ("3b", "3b.rs"),
+            ("3c", "3c.go"),
+            ("3e", "3.rs"),
+            ("4", "4.rs"),
+        ] {
+            assert_eq!(find(id), Some(dir.join(name)));
+        }
+        assert_eq!(find("5a"), None);
+    });
+}
+
+#[test]
 fn rejects_multiple_programs_for_one_challenge() {
     in_scratch_dir(|dir| {
         fs::create_dir_all(dir).unwrap();
@@ -647,7 +672,7 @@ fn the_efficient_challenges_must_also_be_valid_under_partitions() {
 
 #[test]
 fn torture_is_suggested_only_when_the_users_node_passes() {
-    for args in ["3b", "2 6 --bin node", "3b --virtual --bin star"] {
+    for args in ["3b", "2 6 --bin node", "3b --virtual"] {
         scoreboard(args, result).assert_lacks("torture");
     }
     scoreboard("3d --bin node", stalled).assert_lacks("torture");

@@ -14,6 +14,7 @@ use crate::recording::event::client_number;
 use crate::run::result::Finding;
 use crate::support::words::{abridge, describe_cluster, name_some};
 use crate::workloads::{FindingKind, Topic};
+use crate::world::services;
 
 /// Why Maelstrom stopped reading a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,6 +55,7 @@ impl<'a> Reason<'a> {
 
     /// `nodes` are the names of the run's nodes.
     fn describe(self, nodes: &[String]) -> String {
+        let is_server = |name| nodes.iter().any(|it| it == name) || services::NAMES.contains(&name);
         match self {
             Reason::LateReply => "a reply to a client that was gone (Invalid dest), as happens \
                                   when a node is paused or slow for more than 5 s"
@@ -61,10 +63,10 @@ impl<'a> Reason<'a> {
             Reason::WrongClient => "a reply to a client that was gone (Invalid dest), although \
                                     none had timed out: send each reply to its request's src"
                 .into(),
-            Reason::UnknownDestination(name) if nodes.iter().any(|node| node == name) => format!(
+            Reason::UnknownDestination(name) if is_server(name) => format!(
                 "a message to {name}, which Maelstrom had not started yet (Invalid dest): send \
-                 nothing to other nodes in the first second after init, unless a request or a peer \
-                 has reached the node"
+                 nothing to other nodes or services in the first second after init, unless a \
+                 request or a peer has reached the node"
             ),
             Reason::UnknownDestination(name) => {
                 let (name, cluster) = (abridge(name), describe_cluster(nodes));
@@ -178,6 +180,14 @@ mod tests {
              #maelstrom.net.message.Message{{:id 9, :src \"{src}\", :dest \"{dest}\", :body {{}}}}"
         );
         error(src, &exception)
+    }
+
+    #[test]
+    fn only_a_name_that_no_server_has_is_unknown() {
+        for (name, is_unknown) in [("n0", false), ("seq-kv", false), ("seq_kv", true)] {
+            let warnings = describe_unread_nodes(&invalid_dest("n1", name), &["n0".into()]);
+            assert_eq!(warnings[0].text.contains("unknown"), is_unknown);
+        }
     }
 
     #[test]

@@ -61,7 +61,7 @@ pub enum Symptom {
     Other,
     /// Replies or values were missing, but the machine was too busy to tell why.
     Delayed,
-    /// The story passed, with warnings.
+    /// The story passed, but with warnings, or its fault dropped nothing.
     Warning,
 }
 
@@ -139,10 +139,14 @@ pub fn check(story: &BuiltIn, result: &ExplainedRun, files: Option<&Files>) -> O
 
     let (run, ranking) = (files.parse(), result.ranking());
     let warnings = find_warnings(story, result, &run);
+    let is_untested = story.has_fault() && !ending::had_fault(&run);
 
     let finding = match ranking.outcome() {
-        Outcome::Pass if warnings.is_empty() => return None,
-        Outcome::Pass => Finding::new(Symptom::Warning, String::new(), ranking),
+        Outcome::Pass if warnings.is_empty() && !is_untested => return None,
+        Outcome::Pass => Finding {
+            had_fault: !is_untested,
+            ..Finding::new(Symptom::Warning, String::new(), ranking)
+        },
         Outcome::Inconclusive => Finding {
             may_be_repeated: ranking.may_be_repeated(),
             ..Finding::new(Symptom::Delayed, result.describe_delay(), ranking)
