@@ -86,6 +86,16 @@ fn shortcuts_work_after_choosing_from_a_list() {
             &format!("{list}: the right arrow steps, and chooses nothing"),
             &format!("hubcast.time > before[0] && ['', before[1]].includes($('{list}').value)"),
         );
+
+        page.eval(&choose);
+        page.eval("scrollTo({top: 0, behavior: 'instant'})");
+        page.press("PageDown");
+        page.check(
+            &format!("{list}: Page Down scrolls, and chooses nothing"),
+            &format!(
+                "until(() => scrollY > 0).then(() => hubcast.time === before[0] && $('{list}').value === before[1])"
+            ),
+        );
     }
 
     for jump in [

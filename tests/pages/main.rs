@@ -9,6 +9,7 @@ mod access;
 mod address;
 mod contrast;
 mod controls;
+mod counter;
 mod cursor;
 mod faults;
 mod findings;

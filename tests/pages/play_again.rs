@@ -191,6 +191,10 @@ fn an_open_page_follows_a_restarted_server() {
                .then(text => /Undo/.test(text) && !/not carried out/.test(text))",
         );
         page.check(
+            "the sentence about the story names play, and not just an 'it'",
+            r"/\bplay\b[^.]*\bstory\b/.test($('restarted').innerText)",
+        );
+        page.check(
             "Undo has the old story",
             "undo().then(() => /broadcast n1/.test(story.text) || story.text)",
         );

@@ -382,9 +382,13 @@ fn a_click_during_a_replay_replaces_the_later_steps() {
     let story = "nodes 3\nlatency 400\n0 broadcast n1 11\n6000 say Later.\n6000 kill n2\n";
     let session = play(page, PORT, story);
     page.eval("until(() => run.messages.length).then(() => toggleNode(2))");
+    // A step's time is rounded up to a millisecond. The process may die any time later.
     page.check(
-        "the story has the kill when it happened",
-        "until(() => run.outages.length).then(() => story.steps.length === 2 && Math.abs(story.steps[1].at - run.outages[0].t) < 2 || story.text)",
+        "the story has the kill between the click and the death of the process",
+        "until(() => run.outages.length).then(() => {
+           const [, {kind, at}, ...later] = story.steps;
+           return kind === 'kill' && !later.length && run.messages[0].sent <= at && at <= run.outages[0].t + 1 || story.text;
+         })",
     );
     page.check(
         "the nodes go through no later step",

@@ -38,8 +38,9 @@ const describeRequest = i => {
 };
 
 const describeReply = i => {
-  const {src, dest, type, code} = requests.reply[i];
-  const name = typeName(type) + (Number.isInteger(code) ? ` ${code}` : '');
+  const {src, dest, type, code, value} = requests.reply[i];
+  const sum = data.sums && Number.isSafeInteger(value) ? `, the sum ${value}` : '';
+  const name = typeName(type) + (Number.isInteger(code) ? ` ${code}` : '') + sum;
   const shown = requests.shown[i] >= 0 ? `, ${plural(requests.shown[i], ITEM)}` : '';
   return `${src} replies to ${dest}: ${name}${shown}${timeouts[i] ? ', too late' : ''}`;
 };

@@ -48,11 +48,16 @@ const pressArrow = ({shiftKey, target}, step) => {
   else stepDecision(step);
 };
 
+// How much of the window's height browsers scroll for a page.
+const PAGE_SHARE = 0.875;
+
 /** @type {(event: KeyboardEvent, step: number) => void} Outside a talk, these keys scroll. */
 const pressPage = (event, step) => {
-  if (!isTalk) return;
-  event.preventDefault();
-  stepDecision(step);
+  // A list that still has the focus would take the key for another choice.
+  const isInList = /** @type {Element} */ (event.target).matches('select');
+  if (isTalk || isInList) event.preventDefault();
+  if (isTalk) stepDecision(step);
+  else if (isInList) scrollBy(0, step * PAGE_SHARE * innerHeight);
 };
 
 /** @param {number} step */

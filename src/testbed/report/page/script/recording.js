@@ -161,7 +161,7 @@ const addReply = (t, src, dest, body, recorded) => {
   const request = waiting.get(dest + ' ' + id);
   if (!waiting.delete(dest + ' ' + id)) return;
   requests.answer[request] = text;
-  requests.reply[request] = {src, dest, type, code: body.code};
+  requests.reply[request] = {src, dest, type, code: body.code, value: body.value};
   if (isShortened && !isNumbered) requests.shown[request] = count;
   addEvent(t, REPLY, request);
 };

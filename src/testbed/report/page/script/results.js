@@ -12,6 +12,7 @@ const showResults = () => {
   $('verdict').append(...linkValues(capitalizeUnlessName(headline)), /[.:]$/.test(headline) ? '' : '.');
   if (logLines.length)
     $('problems').append(element('p', {className: 'note bad log'}, logLines.join('\n')));
+  if (data.sums) $('verdict').after(element('p', {id: 'sums', className: 'soft small'}, describeSums()));
   const causes = results.causes.filter((_, k) => !data.warnings.some(({cause}) => cause === k));
   $('problems').append(...causes.map(causeNote), ...listProblems());
   $('problems').append(...data.missed_limits.map(missedLimitNote));
@@ -37,6 +38,17 @@ const showResults = () => {
     $('leftout').append(element('p', {className: 'note remark'}, note, command));
   }
   $('foot').textContent = describeSources();
+};
+
+// States a counter's expected sum, and each node's last. Nodes with the same sum are named together.
+const describeSums = () => {
+  const {failed = 0, indeterminate = 0} = results.operations.add ?? {};
+  const open = failed + indeterminate;
+  const others = open ? `, without ${plural(open, 'other increment')} that may count` : '';
+  const groups = Map.groupBy(data.sums.last, ([, , sum]) => sum);
+  const sums = [...groups].map(([sum, reads]) => `${sum} at ${listNodes(reads.map(([node]) => node))}`);
+  const reads = sums.length ? `The last read returned ${sums.join('; ')}.` : 'No read succeeded.';
+  return `The acknowledged increments add up to ${data.sums.expected}${others}. ${reads}`;
 };
 
 // The values that the findings are about, as far as the report can trace them.

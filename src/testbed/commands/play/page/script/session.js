@@ -94,7 +94,8 @@ const reportRestart = saved => {
   const undo = isEdited() ? 'Undo twice' : 'Undo';
   const losses = [
     saved.isActionLost && 'Your last action was not carried out.',
-    saved.text !== story.text && `It has replaced your story. Press ${undo} to get that back.`,
+    saved.text !== story.text &&
+      `The new play has opened another story. Press ${undo} to get yours back.`,
   ].filter(Boolean);
   if (!losses.length) return;
 

@@ -28,10 +28,10 @@ const describeReach = ifAllRun => {
 /** @type {(node: number) => boolean} Whether no read has shown yet what its journal restored. */
 const isUnread = node => hasJournals() && !isDown(node) && Boolean(valuesOf(node).isKill);
 
-/** The sum of the increments that have been acknowledged so far. */
-const expectedSum = () =>
+/** @type {(isPast?: IsPast) => number} The sum of the increments that have been acknowledged. */
+const expectedSum = (isPast = hasHappened) =>
   run.requests
-    .filter(each => hasHappened(each.confirmed))
+    .filter(each => each.confirmed && isPast(each.confirmed))
     .reduce((sum, each) => sum + each.delta, 0);
 
 /** @type {(given: ClientRequest[]) => HTMLElement[]} */

@@ -79,19 +79,51 @@ const explainValue = value => {
   ].join(' ');
 };
 
+/** The messages so far that carry anything. */
+const sentUpdates = () => sentMessages().filter(each => isSent(each) && each.payload.length);
+
+/** @type {(update: Message) => Message[]} It, and the later ones on its link that repeat it. */
+const listAttempts = ({id, from, to, payload}) =>
+  sentUpdates().filter(
+    each =>
+      each.id >= id &&
+      each.from === from &&
+      each.to === to &&
+      payload.every(item => each.payload.includes(item)),
+  );
+
+/**
+ * The dropped update that best explains a node's wrong sum: one since that sum was last right, and if
+ * possible one for this node, that no repetition has made up for.
+ * @type {(node: number) => Message | undefined}
+ */
+const findLostUpdate = node => {
+  /** @type {(snapshot: Snapshot) => boolean} */
+  const isRight = each => hasHappened(each) && (each.values[0] ?? 0) === expectedSum(asOf(each.t));
+  const since = run.values[node].findLast(isRight)?.t ?? -1;
+  const drops = sentUpdates().filter(each => isDropped(each) && isSettled(each) && each.end >= since);
+
+  /** @type {(update: Message) => boolean} */
+  const isMissing = update => !listAttempts(update).some(each => !isDropped(each) && isSettled(each));
+  const own = drops.filter(each => each.to === node);
+  return own.find(isMissing) ?? drops.find(isMissing) ?? own[0];
+};
+
 /** @type {(node: number) => string} */
 const explainSum = node => {
   const since =
     run.requests.findLast(each => each.kind === 'add' && hasHappened(each.confirmed))?.t ?? 0;
-  const attempts = sentMessages().filter(
-    each => each.to === node && each.sent >= since && isSent(each) && each.payload.length,
-  );
+  const latest = sentUpdates().filter(each => each.to === node && each.sent >= since);
+  const lost = findLostUpdate(node);
   const killed = lastKill(node) < 0 ? '' : ` It was killed at ${seconds(lastKill(node))}.`;
   return [
     `n${node} has ${valuesOf(node).values[0] ?? 0} instead of ${expectedSum()}.${killed}`,
     ...describeFaults(),
+    ...(lost && !latest.includes(lost)
+      ? [describeAttempts(listAttempts(lost), lost.to, `the update ${lost.label}`)]
+      : []),
     `The last increment was at ${seconds(since)}.`,
-    describeAttempts(attempts, node, 'an update'),
+    describeAttempts(latest, node, 'an update'),
   ].join(' ');
 };
 

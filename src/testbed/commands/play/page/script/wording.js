@@ -28,33 +28,49 @@ const abbreviate = items =>
   items.length > 4 ? `${items.slice(0, 3).join(' ')} +${items.length - 3}` : items.join(' ');
 
 /**
- * What a message of any protocol carries: values, subtotals, writes or log entries.
- * @type {(body: any) => (string | number)[]}
+ * What a message of any protocol carries: values, subtotals, writes or log entries. Each may be any JSON.
+ * @type {(body: any) => unknown[]}
  */
-const payloadOf = body => {
+const listCarried = body => {
   if (body.type === 'cas') return [`${toJson(body.from)} \u2192 ${toJson(body.to)}`];
   if (run.workload === 'kafka') {
     const found = [...toJson(body).matchAll(/"msg":(-?\d+)/g)].map(match => toInteger(match[1]));
     if (found.length || isHubcast) return [...new Set(found)];
   }
-  const known = ['values', 'message', 'messages', 'msg', 'value', 'delta', 'items']
-    .map(name => body[name])
-    .find(each => each !== undefined);
-  let list = [known ?? []].flat();
+
+  const name = ['values', 'message', 'messages', 'msg', 'value', 'delta', 'items'].find(
+    each => (body[each] ?? null) !== null,
+  );
+  // Where the clients' values are integers, a list is a batch of them, whatever its name.
+  const isBatch = name?.endsWith('s') || !(isCounter() || isTxn());
+  const list = name ? [body[name]].flat(isBatch ? 1 : 0) : [];
   if (isHubcast && isCounter())
-    list = list.map(([node, , plus, minus]) => `n${node}=${plus - minus}`);
-  else if (isHubcast && isTxn())
-    list = list.flatMap(each => each[3] ?? []).map(([key, value]) => `${key}=${value}`);
-  list = list.flat(2).filter(each => typeof each !== 'object');
+    return list.map(([node, , plus, minus]) => `n${node}=${plus - minus}`);
+  if (isHubcast && isTxn())
+    return list.flatMap(each => each[3] ?? []).map(([key, value]) => `${key}=${value}`);
+
   // A node may send its whole state in one field, such as a total for each node.
   const fields = Object.entries(body).filter(
     ([name]) => !['type', 'msg_id', 'in_reply_to'].includes(name),
   );
-  if (list.length || fields.length !== 1 || typeof fields[0][1] !== 'object') return list;
-  return JSON.stringify(fields[0][1])
-    .replace(/["{}[\]]/g, '')
-    .split(',')
-    .filter(Boolean);
+  const state = fields.length === 1 ? fields[0][1] : null;
+  if (list.length || !(state instanceof Object)) return list;
+  return Array.isArray(state)
+    ? state.map(asText)
+    : Object.entries(state).map(([key, value]) => `${key}:${asText(value)}`);
+};
+
+/** @type {(value: any) => string | number} An array or an object is one value. */
+const showValue = value => (typeof value === 'object' ? asText(value) : value);
+
+/**
+ * What identifies the content of a message. A node may wrap a client's integer in a list.
+ * @type {(carried: any[]) => (string | number)[]}
+ */
+const payloadOf = carried => {
+  const unwrapped = isCounter() || isTxn() ? [] : carried.flat(2);
+  const plain = unwrapped.filter(each => typeof each !== 'object');
+  return plain.length ? plain : carried.map(showValue);
 };
 
 /**
@@ -122,10 +138,7 @@ const describeBody = (body, payload) => {
   if (isBareHello(body)) return ['hello', 'a hello'];
   if (isStarDelta(body))
     return body.values?.length
-      ? [
-          short || 'delta',
-          `a delta with ${describeItems(payload.length ? payload : body.values.map(asText), 'value')}`,
-        ]
+      ? [short, `a delta with ${describeItems(payload, 'value')}`]
       : ['ack', 'an ack'];
   const message = `${articleFor(type)} \u201c${type}\u201d message`;
   if (!isHubcast) return payload.length ? [short, `${short} in ${message}`] : [type, message];
