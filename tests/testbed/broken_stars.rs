@@ -181,6 +181,10 @@ fn the_story_for_ports_passes_in_silence_only_without_their_bugs() {
         ]);
     trace(1, NEVER_ACKS_DUPLICATE).assert_contains("FAIL: the nodes never fell silent");
 
+    let dir = compile_edits("port", &[PUBLIC_RECEIVED, ACKS_ONLY_NEW_VALUES], STEPPER);
+    let stdout = run_command(1, testbed_beside(&dir, &args)).stdout;
+    stdout.assert_contains("FAIL: the nodes never fell silent");
+
     // A timer that stops too soon: at a full, a repeated or a stale ack.
     for stop in [
         FULL_ACK_STOPS_BATCH,
