@@ -183,6 +183,26 @@ fn torture_does_not_count_a_fault_that_hit_no_message() {
 }
 
 #[test]
+fn the_node_to_start_from_survives_restarts_and_lost_replies() {
+    let (dir, source) = (empty_dir("kit-start"), root().join("src/bin/kv-counter.rs"));
+    assert!(fs::read_to_string(&source).unwrap().lines().count() < 200);
+    let bench = Bench { dir, source };
+
+    // The reply to a call reaches the next process, whose first read must be fresh too.
+    let restart = "0 read n0\n1000 add n1 2\n2000 add n0 1\n2050 kill n0\n2060 start n0\n";
+    for seed in 1..=4 {
+        bench.trace(0, &format!("nodes 2\nseed {seed}\nexpect all\n{restart}"));
+    }
+
+    // A cas that has timed out may have had its effect. A retry would count it twice.
+    let lossy = "workload pn-counter --virtual --node-count 3 --time-limit 20 --loss 0.05";
+    run_command(0, bench.command(lossy));
+    bench
+        .read_messages("workload-pn-counter")
+        .assert_contains(r#""code":0"#);
+}
+
+#[test]
 fn the_playground_shows_the_run_that_trace_does() {
     let story = "nodes 2\nlatency 10\n0 add n1 1\n500 add n0 2\n900 read n1\n";
     let list_messages = |events: &[Json<'_>]| {

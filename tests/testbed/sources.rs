@@ -471,21 +471,31 @@ fn an_extended_project_passes_its_tests_and_is_not_the_installed_star() {
 fn the_readmes_second_node_runs_beside_the_star() {
     let home = Home::new("second-node");
     let readme = fs::read_to_string(home.0.join("README.md")).unwrap();
-    let recipe = readme.after("## A second node");
-    let mut blocks = recipe.split("```").filter_map(|it| it.strip_prefix("sh\n"));
-    home.shell(blocks.next().unwrap());
+    let list_blocks = |heading| {
+        let blocks = readme.after(heading).split("```");
+        blocks.filter_map(|it| it.strip_prefix("sh\n"))
+    };
+    let run_each = |commands: &str| {
+        for command in commands.lines() {
+            run_command(0, home.run_sh(".", "./run.sh", command.after("./run.sh ")));
+        }
+    };
+    run_each(list_blocks("## A second node").next().unwrap());
 
-    let commands = blocks.next().unwrap();
-    let path = commands.split_whitespace().last().unwrap();
-    COUNTER.apply_to_file(&home.0.join(path));
-    for command in commands.lines() {
-        run_command(0, home.run_sh(".", "./run.sh", command.after("./run.sh ")));
-    }
+    let mut blocks = list_blocks("## A node with links");
+    home.shell(blocks.next().unwrap());
+    COUNTER.apply_to_file(&home.0.join("src/bin/counter.rs"));
+    run_each(blocks.next().unwrap());
 
     // On the real clock, the challenge itself would take half a minute.
-    let short = "--node-count 3 --rate 50 --time-limit 1 --quiet 3";
-    home.run(0, &format!("test -w g-counter {short} --bin {path}"));
+    for (node, quiet) in [("kv-counter", 0), ("counter", 3)] {
+        let short = format!("--node-count 3 --rate 50 --time-limit 1 --quiet {quiet}");
+        home.run(
+            0,
+            &format!("test -w g-counter {short} --bin src/bin/{node}.rs"),
+        );
+    }
 
-    // Cargo accepts both programs, and still knows which one to run.
-    home.shell("cargo check --target-dir target --bin counter && cargo run --target-dir target");
+    // Cargo accepts all programs, and still knows which one to run.
+    home.shell("cargo check --target-dir target --bins && cargo run --target-dir target");
 }
