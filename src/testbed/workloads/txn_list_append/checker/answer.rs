@@ -83,6 +83,7 @@ impl Lists {
         }
     }
 
+    /// This fails the run, although Maelstrom can accept strings or floats as elements.
     fn report_not_a_list(&mut self, node: &str, number: usize, key: i64) {
         let text = format!(
             "T{number} at {node} has a value for key {key} that is not a list of 64-bit integers"
