@@ -19,6 +19,8 @@ pub struct Entry {
     /// Whether this is `broadcast`, the default workload. Only it has limits on messages and
     /// latency, and the unedited star and `flood` serve no other.
     pub is_broadcast: bool,
+    /// Whether clients add to a sum, and read it.
+    pub is_counter: bool,
     /// Whether nodes must replicate to each other what clients send them.
     pub needs_messages: bool,
     pub failures: Failures,

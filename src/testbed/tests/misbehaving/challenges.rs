@@ -51,6 +51,7 @@ fn outcome_with_stall(mut run: ExplainedRun) -> Outcome {
 
     let (node, end, time) = (Some(0), counts.final_start, Duration::from_secs(8));
     counts.stalls.push(Stall { node, end, time });
+    run.result.rerank();
     run.outcome()
 }
 

@@ -23,6 +23,7 @@ pub const BROADCAST: Entry = Entry {
     item: "value",
     is_set: true,
     is_broadcast: true,
+    is_counter: false,
     needs_messages: true,
     failures: Failures::Tolerated,
 };
@@ -30,5 +31,6 @@ pub const BROADCAST: Entry = Entry {
 pub const G_SET: Entry = Entry {
     create_load: |_, _, _| Box::new(SetLoad::new(&load::G_SET)),
     is_broadcast: false,
+    is_counter: false,
     ..BROADCAST
 };

@@ -13,6 +13,7 @@ pub const G_COUNTER: Entry = Entry {
     item: "sum",
     is_set: false,
     is_broadcast: false,
+    is_counter: true,
     needs_messages: true,
     failures: Failures::Tolerated,
 };

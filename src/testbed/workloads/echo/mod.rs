@@ -11,6 +11,7 @@ pub const ECHO: Entry = Entry {
     item: "item",
     is_set: false,
     is_broadcast: false,
+    is_counter: false,
     needs_messages: false,
     failures: Failures::Needless,
 };

@@ -12,6 +12,7 @@ pub const KAFKA: Entry = Entry {
     item: "record",
     is_set: false,
     is_broadcast: false,
+    is_counter: false,
     needs_messages: true,
     failures: Failures::Tolerated,
 };

@@ -18,6 +18,7 @@ pub const LIN_KV: Entry = Entry {
     item: "command",
     is_set: false,
     is_broadcast: false,
+    is_counter: false,
     needs_messages: true,
     failures: Failures::Useful,
 };

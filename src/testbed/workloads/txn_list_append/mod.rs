@@ -15,6 +15,7 @@ pub const TXN_LIST_APPEND: Entry = Entry {
     item: "command",
     is_set: false,
     is_broadcast: false,
+    is_counter: false,
     needs_messages: true,
     failures: Failures::Tolerated,
 };

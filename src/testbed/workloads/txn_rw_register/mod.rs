@@ -15,6 +15,7 @@ pub const TXN_RW_REGISTER: Entry = Entry {
     item: "transaction",
     is_set: false,
     is_broadcast: false,
+    is_counter: false,
     needs_messages: true,
     failures: Failures::Tolerated,
 };

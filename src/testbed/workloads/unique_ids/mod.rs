@@ -12,6 +12,7 @@ pub const UNIQUE_IDS: Entry = Entry {
     item: "item",
     is_set: false,
     is_broadcast: false,
+    is_counter: false,
     needs_messages: false,
     failures: Failures::Tolerated,
 };
