@@ -45,7 +45,7 @@ fn simulate(
 
     // A story has no `--virtual`, and the star that `run.sh` builds is always simulated in one.
     let for_real_time = match options.rules.story {
-        None => built_in::LEAVE_OUT_VIRTUAL,
+        None => "leave out --virtual",
         Some(_) if program.is_source => "pass its executable to --bin",
         Some(_) => "build it with `rustc --edition 2024 src/star.rs`, and pass that to --bin",
     };
