@@ -170,16 +170,35 @@ const valueWhyFacts = (truth, value) => {
   ].join();
 };
 
+/** The attempts to deliver each update that has been dropped. */
+const listDropFacts = truth =>
+  truth
+    .sent()
+    .filter(each => each.end <= t && each.fate !== 'arrived' && truth.payload(each).length)
+    .map(lost => {
+      const isAttempt = each =>
+        each.from === lost.from &&
+        each.id >= lost.id &&
+        truth.payload(lost).every(item => truth.payload(each).includes(item));
+      return attemptFacts(truth, lost.to, isAttempt);
+    });
+
+/** The answer may name one dropped update. The recording does not say which matters most. */
 const sumWhyFacts = (truth, node) => {
   const [since, kill] = [truth.acknowledgedAdds().at(-1).at, truth.lastKill(node)];
   const isAttempt = each => each.at >= since && truth.payload(each).length;
-  return [
-    `n${node} ${sumAt(truth, node)} instead ${truth.sum()}`,
-    kill >= 0 ? `killed ${inSeconds(kill)}` : '',
-    faultFacts(truth),
-    `last ${inSeconds(since)}`,
-    attemptFacts(truth, node, isAttempt) || `no sent n${node}`,
-  ].join();
+  const answers = ['', ...listDropFacts(truth)].map(drop =>
+    [
+      `n${node} ${sumAt(truth, node)} instead ${truth.sum()}`,
+      kill >= 0 ? `killed ${inSeconds(kill)}` : '',
+      faultFacts(truth),
+      drop,
+      `last ${inSeconds(since)}`,
+      attemptFacts(truth, node, isAttempt) || `no sent n${node}`,
+    ].join(),
+  );
+  const shown = factsIn(explainSum(node)).join();
+  return answers.find(answer => factsIn(answer).join() === shown) ?? answers[0];
 };
 
 const txnWhyFacts = (truth, request) => {

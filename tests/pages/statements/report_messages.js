@@ -75,7 +75,9 @@ const wordReply = request => {
     `, ${counted(body.count, 'value')}`,
   );
   const late = wordIf('a late reply', request.gaveUp, ', too late');
-  return `${src} replies to ${dest}: ${body.type}${code}${size}${late}`;
+  const isSum = results.workload.endsWith('counter') && body.type === 'read_ok';
+  const sum = wordIf('a sum', isSum, `, the sum ${body.value}`);
+  return `${src} replies to ${dest}: ${body.type}${code}${sum}${size}${late}`;
 };
 
 const wordStep = step => {

@@ -329,6 +329,8 @@ const explainKinds = () => {
   const sentences = usedKinds
     .filter(kind => !kind.is_operation)
     .map(({name, count}) => `The clients also sent ${plural(count, `${name} request`)}, as part of their polls.`);
+  if (usedKinds.some(({name}) => name === 'assign'))
+    sentences.push('An \u201Cassign\u201D tells a client which logs to poll at the end, and sends no request.');
   if (crashCount)
     sentences.push(
       'A \u201Ccrash\u201D is a client\u2019s, not a node\u2019s: as in Maelstrom, the test replaces a client on purpose, and the new one polls from the start.',

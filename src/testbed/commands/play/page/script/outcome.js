@@ -112,6 +112,8 @@ const describeSilence = () => {
  * keep trying.
  */
 const describeEnd = () => {
+  if (!run.lines.length && $('error').textContent)
+    return 'The story has not run, because of an error.';
   if (abortReason) return 'After this, a node aborted the run with the error shown.';
 
   const undelivered = run.messages.filter(

@@ -101,10 +101,13 @@ const findLostUpdate = node => {
   /** @type {(snapshot: Snapshot) => boolean} */
   const isRight = each => hasHappened(each) && (each.values[0] ?? 0) === expectedSum(asOf(each.t));
   const since = run.values[node].findLast(isRight)?.t ?? -1;
-  const drops = sentUpdates().filter(each => isDropped(each) && isSettled(each) && each.end >= since);
+  const drops = sentUpdates().filter(
+    each => isDropped(each) && isSettled(each) && each.end >= since,
+  );
 
   /** @type {(update: Message) => boolean} */
-  const isMissing = update => !listAttempts(update).some(each => !isDropped(each) && isSettled(each));
+  const isMissing = update =>
+    !listAttempts(update).some(each => !isDropped(each) && isSettled(each));
   const own = drops.filter(each => each.to === node);
   return own.find(isMissing) ?? drops.find(isMissing) ?? own[0];
 };
@@ -120,7 +123,7 @@ const explainSum = node => {
     `n${node} has ${valuesOf(node).values[0] ?? 0} instead of ${expectedSum()}.${killed}`,
     ...describeFaults(),
     ...(lost && !latest.includes(lost)
-      ? [describeAttempts(listAttempts(lost), lost.to, `the update ${lost.label}`)]
+      ? [describeAttempts(listAttempts(lost), lost.to, 'an update')]
       : []),
     `The last increment was at ${seconds(since)}.`,
     describeAttempts(latest, node, 'an update'),
