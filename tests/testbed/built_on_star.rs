@@ -242,7 +242,7 @@ fn challenges_simulates_a_directory_of_sources() {
     fs::rename(dir.join("nodes/star.rs"), dir.join("nodes/4.rs")).unwrap();
 
     let stdout = run_command(0, testbed(&dir, "challenges --virtual --bin nodes")).stdout;
-    stdout.assert_contains_all(&["latency: 1 ms", "PASS: 1 of 1 passed"]);
+    stdout.assert_contains_all(&[" 1 ms ", "PASS: 1 of 1 passed"]);
 }
 
 #[test]
